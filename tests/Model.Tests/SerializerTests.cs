@@ -147,7 +147,7 @@ public sealed class SerializerTests : IDisposable
         {
             Pace = new() { Successes = 6 },
         },
-        new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1),
+        new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1, 3),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true }, default(NodeSample) with { LagRevisions = 1 },
         new ReaderTableStatus(1, default, true) { HasOperations = true }, new ReaderSummary([], default, true) { Operations = [] },
         new ReaderReport("1", "shop", default, true) { Operations = [] },
