@@ -11,7 +11,7 @@ internal sealed record RolloutResult(string? Name, IReadOnlyList<RolloutDoubt> D
     /// <summary>Of the rollout that runs, or else of the latest one.</summary>
     public static RolloutResult OfLatest(RolloutState state)
     {
-        if (state.Reason is not null || (state.Ring == 0 && state.Source > state.Finished))
+        if (state.Reason is not null || (state.Ring == 0 && (state.WasDropped || state.Source > state.Finished)))
         {
             return TakenBack;
         }

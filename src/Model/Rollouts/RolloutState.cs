@@ -257,6 +257,10 @@ internal sealed record RolloutState
     /// <summary>The <see cref="Source"/> of the last rollout that has reached all rings.</summary>
     public long Finished { get; init; }
 
+    /// <summary>True if the latest rollout that had a change was discarded, reverted, or overwritten by a push.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasDropped { get; init; }
+
     /// <summary>The writes that were last discarded, or reverted by their writers.</summary>
     public DiscardedWrites? Discarded { get; init; }
 
@@ -322,7 +326,7 @@ internal sealed record RolloutState
     {
         Phase = Phase, FormerRings = FormerRings, StagedAt = StagedAt, Steps = Steps, Source = Source, Finished = Finished, Order = Order,
         Discarded = Discarded, Plan = Plan is null ? null : Plan with { Required = null, Ignored = null, Reporters = null },
-        Reason = Reason is null ? null : "a change was stopped",
+        Reason = Reason is null ? null : "a change was stopped", WasDropped = WasDropped,
         Waiting = Waiting is null ? null : "its regions or their applications",
         Doubts = Doubts?.Select(one => one.Outline()).Distinct().ToList(),
         FinishedDoubts = FinishedDoubts?.Select(one => one.Outline()).Distinct().ToList(),

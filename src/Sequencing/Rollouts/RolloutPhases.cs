@@ -88,6 +88,7 @@ internal static class RolloutPhases
                 // A write that changes nothing must not hide the doubts of the last change. A revert is a result of its own.
                 Finished = result.Source.Revision, FailedStarts = [],
                 FinishedDoubts = state.Source > state.Finished ? null : state.FinishedDoubts,
+                WasDropped = state.WasDropped || state.Source > state.Finished,
             },
             (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with
             {
@@ -95,7 +96,7 @@ internal static class RolloutPhases
                 Waiting = null,
             },
             (RolloutPhase.Finishing, _) =>
-                resting with { Finished = state.Source, FinishedDoubts = state.Doubts, Baselines = [], FailedStarts = [] },
+                resting with { Finished = state.Source, FinishedDoubts = state.Doubts, WasDropped = false, Baselines = [], FailedStarts = [] },
             (RolloutPhase.Aborting, _) when state.Reason is null => resting with { InParts = state.InParts },
             (RolloutPhase.Closing, null) => state with { Phase = RolloutPhase.Removing },
             (RolloutPhase.Closing, var problem) => resting with { Refusal = problem },

@@ -65,10 +65,17 @@ internal sealed class RolloutStateMachine(string name)
             && ChangeOf(facts).IsEmpty(facts.Copies))
         {
             // Nothing is left to bake, and all rings have what was written.
+            var isOverwritten = ChangeOf(facts).WasOverwritten(facts);
             return RolloutHold.Release(TakeBack(facts, null), facts.Now, isRepeated: false) with
             {
-                Finished = state.Source, FinishedDoubts = null,
+                Finished = state.Source, FinishedDoubts = null, WasDropped = isOverwritten,
+                Discarded = isOverwritten ? new(state.Finished + 1, state.Source + 1) : state.Discarded,
             };
+        }
+
+        if (state.Phase == RolloutPhase.Baking)
+        {
+            ChangeOf(facts).RememberValues(facts);
         }
 
         var isSkipped = (state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, OrderKind.Next);

@@ -16,6 +16,9 @@ internal sealed class RunningChange
     private readonly Dictionary<string, bool> _prefixes = [];
     private (long Sequence, long Order, long At) _compared;
 
+    /// <summary>The values that still baked after an order. Null for a large change.</summary>
+    private (long Order, List<(Key Key, ulong Hash)>? Values) _baking;
+
     public RunningChange(string name, RolloutFacts facts)
     {
         (_name, First, _compared) = (name, facts.State.Steps[0], (facts.State.NextSequence, facts.State.Order, 0));
@@ -40,6 +43,21 @@ internal sealed class RunningChange
     /// <summary>True if all its keys were pushed, or have expired.</summary>
     public bool IsEmpty(IStagedCopies copies) =>
         _keys.Count < MaxKeys && !_keys.Exists(key => copies.Differs(RolloutNames.Ring(_name, 1), _name, key));
+
+    /// <summary>To be called while the change bakes and is not empty.</summary>
+    public void RememberValues(RolloutFacts facts)
+    {
+        if (_keys.Count <= MaxRejectedKeys && (_baking.Values is null || _baking.Order != facts.State.Order))
+        {
+            var ring = RolloutNames.Ring(_name, 1);
+            var baking = _keys.Where(key => facts.Copies.Differs(ring, _name, key));
+            _baking = (facts.State.Order, [.. baking.Select(key => (key, facts.Copies.HashOf(ring, key)))]);
+        }
+    }
+
+    /// <summary>For a change that <see cref="IsEmpty"/>: true if a push has put other values in its place, as a kill switch does.</summary>
+    public bool WasOverwritten(RolloutFacts facts) => _baking.Order != facts.State.Order && _baking.Values is [_, ..] values
+        && values.TrueForAll(one => facts.Copies.HashOf(_name, one.Key) != one.Hash);
 
     /// <summary>True if writers no longer want the change as it is.</summary>
     /// <param name="isExact">False if a write of the last moments may be missed.</param>

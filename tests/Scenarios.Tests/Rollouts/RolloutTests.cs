@@ -124,10 +124,10 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         Assert.StartsWith("discarded the changes of price;", await QsAsync("rollout", "discard", "shop"), StringComparison.Ordinal);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("10\n", await QsAsync("get", "shop.next", "price"));
-        Assert.Contains(TakenBack, await QsAsync("rollout", "status", "shop", "--json"), StringComparison.Ordinal);
         await RefusedAsync(ExitCodes.ConditionFailed, "was discarded", "rollout", "wait", "shop", "--revision", $"{bad}");
         await RefusedAsync(ExitCodes.Usage, "does not exist", "rollout", "wait", "shop", "--revision", "999999999");
         await QsAsync("rollout", "wait", "shop");
+        Assert.Contains(TakenBack, await QsAsync("rollout", "status", "shop", "--json"), StringComparison.Ordinal);
     }
 
     /// <summary>A busy machine may delay one push, but a timer or a bake would delay all of them.</summary>

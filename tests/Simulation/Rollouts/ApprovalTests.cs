@@ -70,6 +70,25 @@ public sealed class ApprovalTests
         Assert.Equal((2, 2, 2), Values(Key));
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void A_push_of_a_key_that_waits_drops_the_change_unless_it_has_the_same_value(int pushed, bool isDropped)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan with { ApprovedRing = 1 } });
+        _hub.Write(Switch, 2);
+        var written = _hub.Store.Revision;
+        Pass(minutes: 2);
+
+        _hub.Write(Switch, pushed);
+        Order(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), _hub.Store.Revision)] });
+        Pass(minutes: 2);
+
+        var isDiscarded = _hub.State.Discarded is var (start, end) && start <= written && written < end;
+        Assert.Equal(((pushed, pushed, pushed), isDropped, isDropped), (Values(Switch), isDiscarded, _hub.State.WasDropped));
+    }
+
     [Fact]
     public void A_hub_that_may_have_older_members_refuses_them()
     {
