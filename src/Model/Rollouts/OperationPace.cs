@@ -32,7 +32,7 @@ internal sealed record OperationPace
     [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public double Steady { get; init; }
 
-    /// <summary>The seconds for which no report may have a request of the operation, although its callers are still there.</summary>
+    /// <summary>The seconds for which the operation may wait for room in a report; 0 if reports have room for all operations.</summary>
     [Id(6), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public double Pause { get; init; }
 

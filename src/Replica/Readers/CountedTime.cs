@@ -16,6 +16,11 @@ internal sealed class CountedTime(double began)
 
     private readonly List<(double Start, double End)> _rejected = [];
 
+    /// <summary>When the ring got a change, or an operator gave an order, as a kill switch does.</summary>
+    private readonly List<double> _interventions = [];
+
+    private long? _order;
+
     /// <summary>The <see cref="RolloutState.Source"/> of the change that the ring has, or 0.</summary>
     private long _source;
 
@@ -52,12 +57,24 @@ internal sealed class CountedTime(double began)
             _rejected.Add((Math.Max(_changedAt, _rejected.LastOrDefault().End), now + ReportSeconds));
         }
 
+        if ((source != _source && source != 0) || state?.Order != (_order ?? state?.Order))
+        {
+            _interventions.RemoveAll(at => now - at > KeptSeconds);
+            _interventions.Add(now);
+        }
+
+        _order = state?.Order;
+
         // The first report with a change has the requests since the report before it.
         _changedAt = source == _source ? _changedAt : Math.Max(began, ReportedAt);
         _source = source;
         ReportedAt = now;
         return outcome;
     }
+
+    /// <summary>True if a change or an order may have caused what happened in a period.</summary>
+    public bool HadIntervention(double start, double end) =>
+        _interventions.Exists(at => at >= start - (2 * ReportSeconds) && at <= end + ReportSeconds);
 
     public bool Counts(double now) => _rejected.Count == 0 || now >= _rejected[^1].End;
 

@@ -77,10 +77,10 @@ internal sealed class OperationHistory
         return minute - _countedAt <= KeptMinutes;
     }
 
-    /// <param name="turn">The seconds that an operation may have to wait for room in a report.</param>
+    /// <param name="turn">The seconds that an operation may have to wait for room in a report; 0 if reports have room for all.</param>
     public OperationPace FindPace(double now, CountedTime time, double turn = 0)
     {
-        var pause = Math.Max(_pauses.Limit, _pauses.IsKnown ? 0 : turn);
+        var pause = turn == 0 ? 0 : Math.Max(_pauses.Limit, _pauses.IsKnown ? 0 : turn);
         var pace = new PaceEstimate(_minutes, time, now).Find(_acceptedAt, pause, MinuteOf(now) - KeptMinutes);
         return HasStopped(now, time) ? pace with { Errors = 0 } : pace;
     }
@@ -93,7 +93,7 @@ internal sealed class OperationHistory
     {
         var hour = Sum(0, _minutes.Count);
         var hasStopped = HasStopped(now, time);
-        if (FindOutage(hour) is not var (first, end))
+        if (FindOutage(hour, time) is not var (first, end))
         {
             return hasStopped && 10 * hour.Failed >= hour.Total
                 ? new(name, _counted, default, default)
@@ -106,19 +106,23 @@ internal sealed class OperationHistory
         return new(name, _counted, hour - outage, hasStopped ? default : latest);
     }
 
+    /// <summary>True if a change or a kill switch has ended the requests. A job that runs now and then ends by itself.</summary>
     private bool HasStopped(double now, CountedTime time) =>
-        _pauses.IsKnown && _pauses.PresentPause(now, time) > Math.Max(IdleSeconds, _pauses.Limit);
+        _pauses is { IsKnown: true, RequestedAt: { } last } && time.HadIntervention(last, last + _pauses.Limit)
+        && _pauses.PresentPause(now, time) > Math.Max(IdleSeconds, Math.Max(_pauses.Limit, _pauses.LongestEver));
 
-    private (int First, int End)? FindOutage(RequestCount hour)
+    private (int First, int End)? FindOutage(RequestCount hour, CountedTime time)
     {
         bool IsOutage((int First, int End) run) =>
             Sum(run.First, run.End) is var outage && outage.Failed > (hour - outage).Failed && FailureRise.IsClear(outage, hour - outage);
 
-        // An outage that fills most of the hour is not far above the average. It counts if it has had no break, and is over.
+        // An outage that fills most of the hour is not far above the average. It counts if it had no break until a change ended it.
         var run = FindWorstRun(tolerated: hour.FailureRate() / 2);
         var rate = Sum(run.First, run.End).FailureRate();
         var calm = _minutes.Take(run.First..run.End).Count(one => 3 * one.Requests.FailureRate() < rate);
-        if (run.End < _minutes.Count - 1 && 10 * calm <= run.End - run.First && IsOutage(run))
+        var wasEnded = run.End > 0 && run.End < _minutes.Count - 1
+            && time.HadIntervention(60.0 * _minutes[run.End - 1].Minute, 60.0 * (_minutes[run.End].Minute + 1));
+        if (wasEnded && 10 * calm <= run.End - run.First && IsOutage(run))
         {
             return run;
         }

@@ -17,10 +17,14 @@ internal sealed class RequestPauses
     /// <summary>Shorter pauses are counted together, so that the reports of many instances do not crowd the long pauses out.</summary>
     private const double ShortestSeconds = 5;
 
-    private double? _requestedAt;
     private double _uncounted;
     private (double Former, double Present) _longest;
     private long _count;
+
+    public double? RequestedAt { get; private set; }
+
+    /// <summary>The longest of all pauses, such as that between two runs of a job.</summary>
+    public double LongestEver { get; private set; }
 
     /// <summary>True if enough pauses have been seen.</summary>
     public bool IsKnown => _count >= EnoughPauses;
@@ -31,8 +35,9 @@ internal sealed class RequestPauses
     public void Add(double now, CountedTime time)
     {
         var pause = PresentPause(now, time);
-        _requestedAt = now;
+        RequestedAt = now;
         _longest.Present = Math.Max(_longest.Present, pause);
+        LongestEver = Math.Max(LongestEver, pause);
         _uncounted += pause;
         if (_uncounted >= ShortestSeconds)
         {
@@ -42,5 +47,5 @@ internal sealed class RequestPauses
     }
 
     /// <summary>The seconds since the last request, without the time of changes that were taken back.</summary>
-    public double PresentPause(double now, CountedTime time) => _requestedAt is { } at ? 60 * time.MinutesSince(at, now) : 0;
+    public double PresentPause(double now, CountedTime time) => RequestedAt is { } at ? 60 * time.MinutesSince(at, now) : 0;
 }

@@ -15,7 +15,13 @@ internal sealed class AnswerTrend(
     /// <summary>A period is long enough if it should have had this many successes.</summary>
     private const int EnoughSuccesses = 40;
 
+    /// <summary>After twice this time, the traffic before the change no longer says how many callers to expect.</summary>
+    private const long DriftMilliseconds = 10 * Minute;
+
     private long? _collapsedSince;
+
+    /// <summary>The share of its callers that the operation still had a while ago, whatever answers they got.</summary>
+    private double _traffic = 1;
 
     /// <summary>The share of successes before the change.</summary>
     public double UsualShare => usual.Successes / (usual.Successes + usual.Others);
@@ -28,6 +34,12 @@ internal sealed class AnswerTrend(
     /// <param name="tests">How many such comparisons share the rate of false alarms.</param>
     public long? FindCollapse(BakeTimes times, int tests)
     {
+        if (times.Now - times.Watched >= 2 * DriftMilliseconds)
+        {
+            var requests = CountOf(times.Now - (2 * DriftMilliseconds), times.Now - DriftMilliseconds).Total;
+            _traffic = Math.Min(1, requests / Math.Max(1, (usual.Successes + usual.Others) * DriftMilliseconds / Minute));
+        }
+
         var calm = StartOf(times.Calm, times);
         var latest = StartOf(Minute, times);
         long? start = null;
@@ -89,7 +101,7 @@ internal sealed class AnswerTrend(
 
     private bool IsMostlyLost(long start, long end) => 2 * successesOf(CountOf(start, end)) < ExpectedIn(start, end);
 
-    private double ExpectedIn(long start, long end) => usual.Successes * (end - start) / Minute;
+    private double ExpectedIn(long start, long end) => _traffic * usual.Successes * (end - start) / Minute;
 
     private RequestCount CountOf(long start, long end) => withChange.Between(start, end + 1);
 

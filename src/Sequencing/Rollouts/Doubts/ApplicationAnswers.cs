@@ -55,7 +55,7 @@ internal sealed class ApplicationAnswers
     /// <summary>True if most of the latest requests of an operation have succeeded.</summary>
     public bool HasRecovered(string operation, BakeTimes times)
     {
-        if (operation.Length == 0 && FindManyRefused() is not null)
+        if (operation.Length == 0 && FindManyRefused(times) is not null)
         {
             return false;
         }
@@ -76,9 +76,9 @@ internal sealed class ApplicationAnswers
         }
     }
 
-    public void Add(long now, RequestCount requests) => _all.WithChange.Add(now, requests);
+    public void Add(string operation, long now, RequestCount requests) => _all.WithChange.Add(now, ForSum(operation, requests));
 
-    public void AddElsewhere(long now, RequestCount requests) => _all.Elsewhere.Add(now, requests);
+    public void AddElsewhere(string operation, long now, RequestCount requests) => _all.Elsewhere.Add(now, ForSum(operation, requests));
 
     /// <param name="isBaking">True if the application runs in the ring that bakes, whose counts go back to the change.</param>
     public List<AnswerFinding> Judge(BakeTimes times, bool isBaking)
@@ -106,7 +106,7 @@ internal sealed class ApplicationAnswers
 
         // All requests together are named only where no single operation tells as much.
         whole ??= isBaking ? FindSilence(times) : null;
-        whole ??= isBaking && findings.Count == 0 ? FindManyRefused() : null;
+        whole ??= isBaking && findings.Count == 0 ? FindManyRefused(times) : null;
         if (whole is not null && !findings.Exists(one => one.Doubt.Kind == DoubtKind.Collapsed && (one.HasLasted || !whole.HasLasted)))
         {
             findings.Add(whole);
@@ -115,6 +115,13 @@ internal sealed class ApplicationAnswers
         var isTooEarly = isBaking && times.Now >= times.End && _operations.Values.Append(_all).Any(vanished.IsTooEarlyFor);
         Awaited = isTooEarly ? $"enough answers of application {_name} to judge the change" : null;
         return findings;
+    }
+
+    /// <summary>In the sum of all operations, the redirects of a form and of a new operation count as successes.</summary>
+    private RequestCount ForSum(string operation, RequestCount requests)
+    {
+        var pace = _operations.GetValueOrDefault(operation)?.Pace ?? OperationPace.None;
+        return operation == RequestCounter.Others || pace.Successes > pace.Redirects ? requests : requests with { Redirects = 0 };
     }
 
     private AnswerFinding? FindCollapse(OperationAnswers operation, BakeTimes times) =>
@@ -170,12 +177,13 @@ internal sealed class ApplicationAnswers
     }
 
     /// <summary>For a quiet application, whose static files or probes have more requests than all its pages.</summary>
-    private AnswerFinding? FindManyRefused()
+    private AnswerFinding? FindManyRefused(BakeTimes times)
     {
         var called = _operations.Values.Where(one => one.WithChange.All.Total > 0 && one.Pace.Successes > one.Pace.Errors).ToList();
         var refused = called.FindAll(one => one.WithChange.All.ClientErrors == one.WithChange.All.Total);
+        var goesOn = times.Thirds.Count(third => refused.Exists(one => one.WithChange.Between(third.Start, third.End + 1).Total > 0)) >= 2;
         var text = $"all requests to {refused.Count} of {called.Count} operations got a client error in ring {_ring}";
-        return refused.Count >= MinRefusals && 3 * refused.Count >= 2 * called.Count ? Found(DoubtKind.Failing, "", text) : null;
+        return goesOn && refused.Count >= MinRefusals && 3 * refused.Count >= 2 * called.Count ? Found(DoubtKind.Failing, "", text) : null;
     }
 
     private AnswerFinding? FindFailing(OperationJudge judge, OperationPace pace, BakeTimes times, bool isBaking)

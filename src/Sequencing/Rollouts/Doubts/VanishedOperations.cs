@@ -1,3 +1,4 @@
+using Quicksilver.Model;
 using static Quicksilver.Sequencing.BakeTimes;
 
 namespace Quicksilver.Sequencing;
@@ -29,9 +30,12 @@ internal sealed class VanishedOperations(IReadOnlyCollection<OperationAnswers> o
         .. Refusing.OrderByDescending(one => new Replacement(one, times.Watched, 0, times).Added).Take(MaxReceivers),
     ];
 
-    /// <summary>An operation whose failures have risen is judged by its failures.</summary>
+    /// <summary>Failures have their own rules, and the redirects of a named operation may be the successes of a form.</summary>
     private IEnumerable<OperationAnswers> Refusing =>
-        operations.Where(one => one.WithChange.All.Unsuccessful() > 2 * one.WithChange.All.Failed);
+        from one in operations
+        let all = one.WithChange.All
+        where 2 * (all.ClientErrors + (one.Name == RequestCounter.Others ? all.Redirects : 0)) > all.Unsuccessful()
+        select one;
 
     public VanishedOperation? Find(OperationAnswers operation)
     {

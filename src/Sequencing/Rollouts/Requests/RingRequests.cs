@@ -159,7 +159,7 @@ internal sealed class RingRequests
             Find(application, operation)?.WithChange.Add(now, requests);
             if (operation.Length > 0)
             {
-                AnswersOf(application).Add(now, requests);
+                AnswersOf(application).Add(operation, now, requests);
             }
         }
 
@@ -170,7 +170,7 @@ internal sealed class RingRequests
             Find(application, operation)?.Elsewhere.Add(now, requests);
             if (operation.Length > 0)
             {
-                AnswersOf(application).AddElsewhere(now, requests);
+                AnswersOf(application).AddElsewhere(operation, now, requests);
             }
         }
     }

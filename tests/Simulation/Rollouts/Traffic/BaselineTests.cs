@@ -68,7 +68,27 @@ public sealed class BaselineTests
             return isHidden ? new(isOff ? 0 : 0.5) { Failing = isBroken ? 1 : 0 } : new(2) { Failing = isBroken ? 0.25 : 0.001 };
         }
 
-        Assert.True(new TrafficSimulation(1, _ => Shop(Serve) with { History = TimeSpan.FromHours(1) }).Run().HasStoppedInFirstRing);
+        var scenario = Shop(Serve) with { History = TimeSpan.FromHours(1), PushedAt = -60 * minutesOff };
+
+        Assert.True(new TrafficSimulation(1, _ => scenario).Run().HasStoppedInFirstRing);
+    }
+
+    /// <summary>The callers that fail have paused for some minutes before the change, and come back during its bake.</summary>
+    [Theory]
+    [InlineData(true, 10, 20)]
+    [InlineData(true, 6, 9)]
+    [InlineData(true, 10, 50)]
+    [InlineData(false, 120, 4)]
+    public void Failures_that_have_paused_by_themselves_stay_usual(bool isJob, int minutesOn, int minutesOff)
+    {
+        Service Serve(Moment at)
+        {
+            var period = 60 * (minutesOn + minutesOff);
+            var isOn = (at.Seconds - 60 + (10 * period)) % period < 60 * minutesOn;
+            return new(isOn || !isJob ? 2 : 0) { Failing = isOn ? 0.2 : 0 };
+        }
+
+        Assert.True(new TrafficSimulation(1, _ => Shop(Serve) with { History = TimeSpan.FromHours(1) }).Run().HasArrived);
     }
 
     [Fact]

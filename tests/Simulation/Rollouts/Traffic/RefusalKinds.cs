@@ -92,6 +92,13 @@ internal static class RefusalKinds
             var history = TimeSpan.FromMinutes(random.Next(1, 20));
             return WithOthers(new([.. pages, search]) { Instances = random.Next(1, 3), History = history }, _ => 1);
         }),
+        new("a form moves to a new action", false, random =>
+        {
+            var shop = Shop(random, (_, _, usual) => usual);
+            Service Serve(Moment at, bool isUsed) => isUsed ? shop.Routes[0].Serve(at) with { Redirects = 0.9 } : new(0);
+            Route[] forms = [new(Checkout, at => Serve(at, !at.HasChange)), new("POST /pay", at => Serve(at, at.HasChange))];
+            return shop with { Routes = [.. forms, .. shop.Routes.Skip(1)] };
+        }),
         Good("sign-ins fail everywhere for a while", random =>
         {
             var (from, seconds) = (random.Next(-100, 500), random.Next(30, 400));

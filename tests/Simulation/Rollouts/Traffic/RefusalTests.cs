@@ -74,6 +74,15 @@ public sealed class RefusalTests
         Assert.True(run.HasStoppedInFirstRing || run.State is { AwaitsDecision: true, Ring: 1 });
     }
 
+    [Fact]
+    public void A_scanner_in_the_evening_of_a_long_bake_is_no_collapse()
+    {
+        var page = new Route("GET /", at => new(Math.Clamp(1 - (at.Seconds / 4_000), 0.3, 1)));
+        var scanner = new Route(RequestCounter.Others, at => new(at.Region == 1 && at.IsWithin(3_600, 360) ? 2 : 0) { ClientErrors = 1 });
+
+        Assert.True(new TrafficSimulation(1, _ => Shop([page, scanner], TimeSpan.FromMinutes(70))).Run().HasArrived);
+    }
+
     private static void AssertStopped(string refusal, TimeSpan bake, Func<TrafficSimulation, TrafficSimulation> act) => Assert.All(
         Enumerable.Range(1, 3),
         seed => Assert.True(act(new(seed, _ => Shop(s_refusals[refusal], bake))).HasStoppedInFirstRing));

@@ -56,6 +56,9 @@ internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
     /// <summary>True for packages of version 0.5, which name no operations.</summary>
     public bool HasOldPackages { get; init; }
 
+    /// <summary>When a kill switch is pushed before the change, as <see cref="Moment.Seconds"/>; null for never.</summary>
+    public int? PushedAt { get; init; }
+
     public bool IsStrict { get; init; }
 }
 

@@ -94,6 +94,12 @@ internal sealed class TrafficSimulation : TimeProvider
         Order(new(OrderKind.Set) { Plan = plan });
         while (_now < _writtenAt)
         {
+            if (_now == _writtenAt + (_scenario.PushedAt * 1_000))
+            {
+                _hub.Write("switch", Changed);
+                Order(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), _hub.Store.Revision)] });
+            }
+
             Step(10_000);
         }
 
