@@ -147,7 +147,7 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         .. before._settings.Where(pair => !_settings.ContainsKey(pair.Key)).Select(pair => new SettingChange(pair.Key, null, pair.Value.Row)),
     ];
 
-    /// <summary>The rows that have changed a setting, if only by no longer hiding the value of an earlier layer, and the hidden rows.</summary>
+    /// <summary>The hidden rows, and those that have changed a setting, if only by no longer hiding an earlier layer.</summary>
     public IEnumerable<TrackedChange> Track(Row[] changed, SettingsMap before)
     {
         var changes = ChangesSince(before);

@@ -95,8 +95,10 @@ internal static class RolloutPhases
                 Phase = RolloutPhase.Baking, Steps = [.. state.Steps.SkipLast(1), state.Steps[^1] with { Revision = facts.Revision }],
                 Waiting = null,
             },
-            (RolloutPhase.Finishing, _) =>
-                resting with { Finished = state.Source, FinishedDoubts = state.Doubts, WasDropped = false, Baselines = [], FailedStarts = [] },
+            (RolloutPhase.Finishing, _) => resting with
+            {
+                Finished = state.Source, FinishedDoubts = state.Doubts, WasDropped = false, Baselines = [], FailedStarts = [],
+            },
             (RolloutPhase.Aborting, _) when state.Reason is null => resting with { InParts = state.InParts },
             (RolloutPhase.Closing, null) => state with { Phase = RolloutPhase.Removing },
             (RolloutPhase.Closing, var problem) => resting with { Refusal = problem },

@@ -40,7 +40,8 @@ internal static class RefusalKinds
         new("a route is deleted after an outage", true, random =>
         {
             var from = -random.Next(600, 3_000);
-            return Unrouted(random, name => name == Checkout, (_, at, usual) => at.IsWithin(from, 180) ? usual with { Failing = 1 } : usual);
+            return Unrouted(
+                random, name => name == Checkout, (_, at, usual) => at.IsWithin(from, 180) ? usual with { Failing = 1 } : usual);
         }),
         Bad("a form that redirects is forbidden", (name, at, usual) =>
             name == Checkout ? usual with { ClientErrors = at.HasChange ? 1 : 0, Redirects = at.HasChange ? 0 : 0.95 } : usual),
