@@ -13,18 +13,18 @@ internal static class AspNetCoreMembers
     private const string Handler =
         "Microsoft.AspNetCore.Mvc.RazorPages.Infrastructure.HandlerMethodDescriptor, Microsoft.AspNetCore.Mvc.RazorPages";
 
-    private static readonly MethodInvoker? s_endpoint =
-        InvokerOf(Type.GetType("Microsoft.AspNetCore.Http.EndpointHttpContextExtensions" + Http)?.GetMethod("GetEndpoint"));
+    private static readonly Func<object, object?>? s_endpoint =
+        BoundGetter.For<object?>(Type.GetType("Microsoft.AspNetCore.Http.EndpointHttpContextExtensions" + Http)?.GetMethod("GetEndpoint"));
 
-    private static readonly MethodInvoker? s_response =
-        InvokerOf(Type.GetType("Microsoft.AspNetCore.Http.HttpContext" + Http)?.GetMethod("get_Response"));
+    private static readonly Func<object, object?>? s_response =
+        BoundGetter.For<object?>(Type.GetType("Microsoft.AspNetCore.Http.HttpContext" + Http)?.GetMethod("get_Response"));
 
-    private static readonly MethodInvoker? s_status =
-        InvokerOf(Type.GetType("Microsoft.AspNetCore.Http.HttpResponse" + Http)?.GetMethod("get_StatusCode"));
+    private static readonly Func<object, int>? s_status =
+        BoundGetter.For<int>(Type.GetType("Microsoft.AspNetCore.Http.HttpResponse" + Http)?.GetMethod("get_StatusCode"));
 
-    private static MethodInvoker? s_handlerName;
+    private static Func<object, string?>? s_handlerName;
 
-    public static object? FindEndpoint(object httpContext) => s_endpoint?.Invoke(null, httpContext);
+    public static object? FindEndpoint(object httpContext) => s_endpoint?.Invoke(httpContext);
 
     public static int StatusOf(object httpContext) =>
         s_response?.Invoke(httpContext) is { } response && s_status?.Invoke(response) is int status ? status : 0;
@@ -50,12 +50,10 @@ internal static class AspNetCoreMembers
     public static string? FindHandlerName(object choice)
     {
         // It is looked up late, so that an application without pages does not load their assembly.
-        s_handlerName ??= InvokerOf(Type.GetType(Handler)?.GetMethod("get_Name"));
+        s_handlerName ??= BoundGetter.For<string?>(Type.GetType(Handler)?.GetMethod("get_Name"));
         var handler = (choice as IEnumerable<KeyValuePair<string, object>>)?.FirstOrDefault(one => one.Key == "HandlerMethodDescriptor");
-        return handler?.Value is { } descriptor ? s_handlerName?.Invoke(descriptor) as string : null;
+        return handler?.Value is { } descriptor ? s_handlerName?.Invoke(descriptor) : null;
     }
-
-    private static MethodInvoker? InvokerOf(MethodInfo? method) => method is null ? null : MethodInvoker.Create(method);
 
     /// <summary>Reads the last candidate that has the property, because later metadata overrides earlier metadata.</summary>
     private static object? Read(MethodInfo? getter, object[] candidates) =>
