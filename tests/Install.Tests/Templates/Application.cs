@@ -7,6 +7,13 @@ namespace Quicksilver.Install.Tests.Templates;
 /// <param name="Template">The arguments of <c>dotnet new</c>.</param>
 internal sealed record Application(string Name, string Template)
 {
+    private const string MinimalEndpoints = """
+        foreach (var name in new[] { "Browse", "Pay", "Ship", "Book" })
+        {
+            app.MapGet($"/{name}", async (Shop shop) => await shop.ServeAsync(name) ? Results.Ok() : Results.StatusCode(403));
+        }
+        """;
+
     /// <summary>What the proxies forward to. The first segment of a path is the fault.</summary>
     public static Application Origin { get; } = new("origin", "web")
     {
@@ -24,16 +31,8 @@ internal sealed record Application(string Name, string Template)
     [
         new("mvc", "mvc") { Caller = Callers.Get("/Shop/") },
         new("webapp", "webapp") { Caller = Callers.Get("/Shop?handler=") },
-        new("webapi", "webapi")
-        {
-            Caller = Callers.Get("/"),
-            Endpoints = """
-                foreach (var name in new[] { "Browse", "Pay", "Ship", "Book" })
-                {
-                    app.MapGet($"/{name}", async (Shop shop) => await shop.ServeAsync(name) ? Results.Ok() : Results.StatusCode(403));
-                }
-                """,
-        },
+        new("webapi", "webapi") { Caller = Callers.Get("/"), Endpoints = MinimalEndpoints },
+        new("webapiaot", "webapiaot") { Caller = Callers.Get("/"), Endpoints = MinimalEndpoints },
         new("blazor", "blazor --interactivity Server")
         {
             Caller = Callers.ClickAsync,

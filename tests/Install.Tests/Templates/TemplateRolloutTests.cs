@@ -1,3 +1,5 @@
+using Quicksilver.Testing;
+
 namespace Quicksilver.Install.Tests.Templates;
 
 /// <summary>
@@ -15,6 +17,7 @@ public sealed class TemplateRolloutTests(Installation installation) : IAsyncDisp
     [Fact(Explicit = true)]
     public async Task No_change_that_breaks_an_operation_passes_unnoticed_and_a_harmless_one_arrives()
     {
+        Needs.Program("gcc", "gcc");
         var names = Environment.GetEnvironmentVariable("QS_APPLICATIONS")?.Split(',');
         var applications = names?.Select(name => Application.All.Single(one => one.Name == name)).ToArray() ?? Application.All;
         await installation.PutAsync("edge-redirects");
