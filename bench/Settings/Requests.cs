@@ -58,7 +58,7 @@ internal static class Requests
 
         var ratios = rates.Select(rate => rate.Staged / rate.Plain).Order().ToList();
         Console.WriteLine(
-            $"Requests, {what}: {ratios[pairs / 2]:F3} ({ratios[pairs / 4]:F2} to {ratios[pairs * 3 / 4]:F2}; goal: 0.97) "
+            $"Requests, {what}: {ratios[pairs / 2]:F3} ({ratios[pairs / 4]:F2} to {ratios[pairs * 3 / 4]:F2}) "
             + $"of {rates.Average(rate => rate.Plain):F0}/s");
     }
 
