@@ -19,6 +19,20 @@ public static class Releases
         return Repository.PathOf("artifacts", "released", name);
     }
 
+    /// <summary>As <see cref="Build"/>, but the directory may lack the node and its libraries, which are half of the work.</summary>
+    public static string BuildClients(string name)
+    {
+        // Other tests need the node of the newest release in any case.
+        if (name == Names[^1])
+        {
+            return Build(name);
+        }
+
+        RequireCommit(name);
+        Run("""bash "$1/build.sh" "$2.clients" """, Folder, name);
+        return Repository.PathOf("artifacts", "released", $"{name}.clients");
+    }
+
     /// <summary>Writes the source tree of a release into an existing directory.</summary>
     public static void Extract(string name, string directory) =>
         Run("""git archive "$1" | tar -x -C "$2" """, RequireCommit(name), directory);

@@ -117,7 +117,8 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     public async Task The_released_packages_get_a_change_when_their_ring_does()
     {
         string[] regions = ["eu", "us", "hub"];
-        var (released, cluster, _, _, _) = await data.OfAsync(ReleasedBuild.Names[^1], Stop);
+        using var released = ReleasedBuild.ClientsOf(ReleasedBuild.Names[^1]);
+        var cluster = (await data.OfAsync(released.Name, Stop)).Cluster;
         await using var admin = cluster.Connect("hub", Eventually.Deadline);
         string[] upgrade = ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"];
         await using (var qs = ChildProcess.Start("Quicksilver.Cli", "qs", upgrade))

@@ -11,6 +11,7 @@ public sealed class OpenedData : IAsyncDisposable
 {
     private readonly Dictionary<string, Task<Opened>> _opened = [];
 
+    /// <param name="Build">The data of the release, without its programs.</param>
     /// <param name="Verification">How all nodes compared before anything was written.</param>
     /// <param name="Nodes">What they said of themselves then.</param>
     /// <param name="First">The first write.</param>
@@ -26,7 +27,7 @@ public sealed class OpenedData : IAsyncDisposable
 
     private static async Task<Opened> OpenAsync(string name, CancellationToken stop)
     {
-        var build = new ReleasedBuild(name);
+        var build = ReleasedBuild.DataOf(name);
         var cluster = new DevelopmentProcess();
         try
         {

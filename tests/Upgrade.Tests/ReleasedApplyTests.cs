@@ -13,6 +13,7 @@ public sealed class ReleasedApplyTests(OpenedData data) : IClassFixture<OpenedDa
     [Fact(Explicit = true)]
     public async Task Same_files_give_an_empty_plan_and_the_released_qs_deletes_no_new_flag()
     {
+        using var released = ReleasedBuild.ClientsOf(Version03);
         var opened = await data.OfAsync(Version03, Stop);
         using var files = new TempDirectory();
         Directory.CreateDirectory(files.Sub("flags"));
@@ -49,7 +50,7 @@ public sealed class ReleasedApplyTests(OpenedData data) : IClassFixture<OpenedDa
         {
             string[] args =
                 [.. line.Split(' ').Select(word => word.Replace("~", files.Path)), "-g", opened.Cluster.Gateway("hub"), "--timeout", "60"];
-            await using var qs = isOld ? opened.Build.Start("qs", args) : ChildProcess.Start("Quicksilver.Cli", "qs", args);
+            await using var qs = isOld ? released.Start("qs", args) : ChildProcess.Start("Quicksilver.Cli", "qs", args);
             Assert.True(await qs.WaitAsync(Stop) == 0, $"{line}: {qs.Output}{qs.Errors}");
             return qs.Output;
         }

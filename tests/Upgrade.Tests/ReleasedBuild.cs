@@ -20,12 +20,21 @@ public sealed class ReleasedBuild : IDisposable
 
     private readonly TempDirectory _directory = new();
 
+    /// <summary>The whole release: its data, its node, its <c>qs</c> and its libraries.</summary>
     public ReleasedBuild(string name)
+        : this(name, Releases.Build(name)) => LinkNativeLibraries();
+
+    /// <param name="assemblies">The directory of the assemblies that the test needs; null if it needs none.</param>
+    private ReleasedBuild(string name, string? assemblies)
     {
         Name = name;
-        FileTree.Copy(Releases.Build(name), Sub("build"));
+        Directory.CreateDirectory(Sub("build"));
+        if (assemblies is not null)
+        {
+            FileTree.Copy(assemblies, Sub("build"));
+        }
+
         Unpack("data");
-        LinkNativeLibraries();
         foreach (var program in Directory.GetFiles(Sub("build"), "*.runtimeconfig.json").Select(file => Path.GetFileName(file).Replace(".runtimeconfig.json", "", StringComparison.Ordinal)))
         {
             WriteStarter(program);
@@ -40,6 +49,12 @@ public sealed class ReleasedBuild : IDisposable
 
     /// <summary>All there are, the oldest first.</summary>
     public static IReadOnlyList<string> Names => Releases.Names;
+
+    /// <summary>For a test that runs no program of the release. Nothing has to be compiled.</summary>
+    public static ReleasedBuild DataOf(string name) => new(name, assemblies: null);
+
+    /// <summary>For a test that needs the data, <c>qs</c> or the client libraries of the release, but not its node.</summary>
+    public static ReleasedBuild ClientsOf(string name) => new(name, Releases.BuildClients(name));
 
     /// <summary>For a theory: the newest build in the integration tests, and the older ones in the soak.</summary>
     public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>

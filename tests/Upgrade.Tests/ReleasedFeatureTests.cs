@@ -30,7 +30,7 @@ public sealed class ReleasedFeatureTests
     [MemberData(nameof(Builds))]
     public async Task Data_of_a_released_build_keeps_its_rights_guards_and_large_values(string name)
     {
-        using var build = new ReleasedBuild(name);
+        using var build = ReleasedBuild.ClientsOf(name);
         await using var cluster = await StartAsync(nodes =>
         {
             build.CopyData(Path.GetDirectoryName(nodes.DataOf(Hub))!);
@@ -54,7 +54,7 @@ public sealed class ReleasedFeatureTests
     [MemberData(nameof(Backups))]
     public async Task Backup_of_a_released_build_restores_with_its_rights_guards_and_large_values(string name)
     {
-        using var build = new ReleasedBuild(name);
+        using var build = ReleasedBuild.DataOf(name);
         await using var cluster = await StartAsync(async nodes =>
         {
             await using var qs = ChildProcess.Start("Quicksilver.Cli", "qs", ["restore", build.Feature("backup"), nodes.DataOf(Hub)]);

@@ -21,7 +21,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
 {
     private const string Keyspace = "routes";
 
-    private readonly ReleasedBuild _build = new("03-16e40e04");
+    private readonly ReleasedBuild _build = ReleasedBuild.ClientsOf("03-16e40e04");
     private readonly DevelopmentProcess _cluster = new();
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -106,7 +106,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"flag on {Keyspace} sale");
         await QsAsync($"rollout set {Keyspace} --ring eu --bake 1s --quiet 0");
         await Eventually.TrueAsync(() => IsStagedAsync("eu"), "a region that knows the rings", Stop);
-        using var build = new ReleasedBuild(release);
+        using var build = ReleasedBuild.ClientsOf(release);
         using var released = PackageHost.Build(build, _cluster.Http("eu"), Keyspace);
         using var todays = PackageHost.Build(null, _cluster.Http("eu"), Keyspace);
         await Task.WhenAll(released.StartAsync(Stop), todays.StartAsync(Stop));
@@ -130,7 +130,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"flag target {Keyspace} sale --segment testers");
         foreach (var release in new[] { "04-afb51be3", "05-a72a8c43" })
         {
-            using var build = new ReleasedBuild(release);
+            using var build = ReleasedBuild.ClientsOf(release);
             using var host = PackageHost.Build(build, _cluster.Http("hub"), Keyspace);
             await host.StartAsync(Stop);
 
@@ -150,7 +150,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"keyspace create {Keyspace}");
         foreach (var release in ReleasedBuild.Names.Where(name => ReleasedBuild.HasFlags(name) && !ReleasedBuild.HasSegmentExclusion(name)))
         {
-            using var build = new ReleasedBuild(release);
+            using var build = ReleasedBuild.ClientsOf(release);
             using var host = PackageHost.Build(build, _cluster.Http("hub"), Keyspace);
             await host.StartAsync(Stop);
             var flags = host.Services.GetRequiredService<IFeatureManager>();
@@ -179,7 +179,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"flag target {Keyspace} sale --segment large --exclude");
         foreach (var release in ReleasedBuild.Names.Where(ReleasedBuild.HasSegmentExclusion))
         {
-            using var build = new ReleasedBuild(release);
+            using var build = ReleasedBuild.ClientsOf(release);
             var builder = Host.CreateEmptyApplicationBuilder(null);
             PackageHost.AddPackages(builder, build, _cluster.Http("hub"), Keyspace);
             using var host = builder.Build();
@@ -198,7 +198,8 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
     [Fact(Explicit = true)]
     public async Task Todays_packages_follow_a_released_node_that_rejects_their_reports()
     {
-        await using var old = await ProcessCluster.StartAsync(Stop, hubs: 1, regions: [], under: _ => _build.InPlaceOfNode);
+        using var whole = new ReleasedBuild(_build.Name);
+        await using var old = await ProcessCluster.StartAsync(Stop, hubs: 1, regions: [], under: _ => whole.InPlaceOfNode);
         using var http = new HttpClient { BaseAddress = new($"http://{old.Nodes["hub-0"].Http}") };
         async Task PutAsync(string path, string value) =>
             (await http.PutAsync($"/v1/{path}", new StringContent(value), Stop)).EnsureSuccessStatusCode();
@@ -219,8 +220,9 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
     [Fact(Explicit = true)]
     public async Task Credentials_work_at_a_released_region_beside_issuers_and_trust_rules()
     {
+        using var whole = new ReleasedBuild(_build.Name);
         await using var mixed = await ProcessCluster.StartAsync(
-            Stop, hubs: 1, regions: ["eu"], under: node => node == "eu-0" ? _build.InPlaceOfNode : [], prepare: nodes =>
+            Stop, hubs: 1, regions: ["eu"], under: node => node == "eu-0" ? whole.InPlaceOfNode : [], prepare: nodes =>
             {
                 nodes.Secure("hub-0");
                 nodes.Secure("eu-0");

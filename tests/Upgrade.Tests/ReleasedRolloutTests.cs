@@ -25,7 +25,7 @@ public sealed class ReleasedRolloutTests
     [MemberData(nameof(Builds))]
     public async Task A_token_is_accepted_a_running_rollout_finishes_and_a_held_one_resumes(string name)
     {
-        using var build = new ReleasedBuild(name);
+        using var build = ReleasedBuild.DataOf(name);
         await using var cluster = await ReleasedFeatureTests.StartAsync(nodes =>
         {
             build.CopyStagedData(Path.GetDirectoryName(nodes.DataOf(Hub))!);

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Builds releases from their commits into artifacts/released/NAME, unless they are there. See README.md.
-#   Released/build.sh [NAME...]     such as 06-13910176; by default all
+#   Released/build.sh NAME...           such as 06-13910176
+#   Released/build.sh NAME.clients      only qs, the client libraries and the application, in half the time
+#   Released/build.sh                   what the integration tests need
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 here=$PWD
@@ -35,7 +37,8 @@ END
 }
 
 build() {
-    local commit=${1#*-} output=$cache/$1 program
+    local release=${1%.clients} output=$cache/$1 program
+    local commit=${release#*-}
     if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
         echo "The release $1 needs git, and a clone with the commit $commit (git fetch --unshallow)." >&2
         exit 1
@@ -48,31 +51,47 @@ build() {
     cp "$root/global.json" .
     add_application
 
+    # The tests load these libraries only on the newest runtime.
+    sed -i 's|<TargetFrameworks>net8.0;|<TargetFrameworks>|' src/*/*.csproj
+
+    local projects=(src/Cli src/FeatureManagement application)
+    local programs=(Quicksilver.Cli/release/qs application/release/application)
+    if [ "$1" = "$release" ]; then
+        projects+=(src/Silo src/TestServer src/Aspire)
+        programs+=(Quicksilver.Silo/release/Quicksilver.Orleans.Silo)
+    fi
+
     # Early releases lack some of these projects.
     shopt -s nullglob
     {
         echo '<Solution>'
-        printf '<Project Path="%s" />\n' {src/{Silo,Cli,FeatureManagement,TestServer,Aspire},application}/*.csproj
+        find "${projects[@]}" -maxdepth 1 -name '*.csproj' -printf '<Project Path="%p" />\n' 2>/dev/null || true
         echo '</Solution>'
     } >released.slnx
     dotnet build released.slnx -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
+        -p:Features=run-nullable-analysis=never \
         -p:DebugType=none -p:GenerateDocumentationFile=false -p:CreateHardLinksForCopyLocalIfPossible=true \
         -p:NuGetAudit=false -p:ShouldUnsetParentConfigurationAndPlatform=false >build.log 9>&- || { cat build.log >&2; exit 1; }
 
     rm -rf "$output"
     mkdir "$output"
     cd artifacts/bin
-    for program in Quicksilver.Silo/release/Quicksilver.Orleans.Silo Quicksilver.Cli/release/qs application/release/application; do
+    for program in "${programs[@]}"; do
         cp "$program".{dll,deps.json,runtimeconfig.json} "$output/"
     done
-    for program in Quicksilver.{FeatureManagement/release_net10.0,{TestServer,Aspire,Silo}/release}/Quicksilver.Orleans.*.dll; do
+    for program in Quicksilver.{FeatureManagement/release_net10.0,{Cli,TestServer,Aspire,Silo}/release}/Quicksilver.Orleans.*.dll; do
         cp "$program" "$output/"
     done
     grep -h -B 1 '"type": "package"' "$output"/*.deps.json | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >"$output/packages.txt"
     echo "$recipe" >"$output/recipe"
 }
 
-[ $# -gt 0 ] || set -- [0-9]*
+if [ $# -eq 0 ]; then
+    # The integration tests use only the data of the first release, and run only the nodes of the newest.
+    releases=([0-9]*)
+    between=("${releases[@]:1:${#releases[@]}-2}")
+    set -- "${between[@]/%/.clients}" "${releases[-1]}"
+fi
 mkdir -p "$cache"
 
 # Several tests may ask for a release at once. The servers that a build leaves running must not inherit the lock.
