@@ -184,7 +184,10 @@ wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
 # A test builds a release that it lacks, but the compiler would then slow down the tests beside it. A failure shows in those tests.
-[ "$tier" != integration ] || tests/Upgrade.Tests/Released/build.sh
+if [ "$tier" = integration ]; then
+    tests/Upgrade.Tests/Released/build.sh
+    echo "The releases are ready at $SECONDS s."
+fi
 
 # The arguments of a project's runner that select the tier, the class or the area, one on each line.
 filters_of() {
@@ -224,6 +227,8 @@ run_project() {
     [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
     # These tests start many short-lived nodes. Optimizing a method after 0x400 calls instead of 30 saves up to a fifth of their CPU time.
     [[ $tier != soak && $name =~ ^(Cluster|Upgrade|Scenarios)\. ]] && export DOTNET_TC_CallCountThreshold=400
+    # The simulations stay in the same loops for minutes, so a profile saves a quarter of their time.
+    [ "$name" = Simulation ] && export DOTNET_TieredPGO=1
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 3600 env --default-signal=INT"
     if [ "$tier" = soak ]; then
