@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
 
@@ -57,7 +58,9 @@ internal sealed class Admissions(LimitedCluster limited) : IAsyncDisposable
             return await Registry.AdmitByTokenAsync(request, Stop);
         }
 
-        var files = await new HubHttp(TimeProvider.System).AdmitAsync(token, request, Stop);
+        // One attempt has 5 s to connect, which a busy machine can exceed. 'quicksilver join' also retries while the hub is unavailable.
+        var files = await Eventually.AnswerAsync(
+            () => new HubHttp(TimeProvider.System).AdmitAsync(token, request, Stop), "the hub's answer to a join", Stop);
         return PeerName.Of(Pem.RequireCertificates(files.Certificate)[0])!.Name.Value;
     }
 

@@ -154,12 +154,12 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         await AdmitAsync(40, $"{await InviteAsync("f")} --host f.example.com");
         var (hub, before) = (HubFile.Read(PathOf(40, "certificates/hub.json")).Current, CertificateOf(40).Own);
         using var transport = new PeerTransport(CertificateFiles.Of(PathOf(40, "certificates/node.pem")), TimeProvider.System, Assert.Fail);
-        var after = Pem.RequireCertificates((await HubHttp.RenewAsync(transport, hub, Stop)).Certificate)[0];
+        var after = Pem.RequireCertificates((await RenewAsync(transport, hub)).Certificate)[0];
         Assert.Equal((PeerName.Of(before), KeyId.Of(before), before.Subject), (PeerName.Of(after), KeyId.Of(after), after.Subject));
         Assert.Equal(["f.example.com", AddressOf(40)], CertificateSigning.HostsOf(after));
         foreach (var byHand in new[] { "ap", "admin" })
         {
-            var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => HubHttp.RenewAsync(limited.TransportOf(byHand), hub, Stop));
+            var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => RenewAsync(limited.TransportOf(byHand), hub));
             Assert.Equal(QuicksilverErrorCode.AccessDenied, refusal.Code);
         }
     }
@@ -187,6 +187,10 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
 
     private async Task<string> InviteAsync(string region) =>
         (await limited.QsAsync(["invite", "--region", .. region.Split(' ')])).Split(' ')[2];
+
+    /// <summary>Retries while the hub is unavailable, as a node does.</summary>
+    private static Task<MachineFiles> RenewAsync(PeerTransport transport, KnownHub hub) =>
+        Eventually.AnswerAsync(() => HubHttp.RenewAsync(transport, hub, Stop), "the hub's answer to a renewal", Stop);
 
     /// <summary>Returns the name of the node.</summary>
     private async Task<string> AdmitAsync(int machine, string arguments)
