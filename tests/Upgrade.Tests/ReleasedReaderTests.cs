@@ -210,11 +210,11 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         using var host = PackageHost.Build(null, http.BaseAddress, Keyspace, log);
         await host.StartAsync(Stop);
         int Rejections() => log.Lines.Count(line => line.Contains("Cannot report", StringComparison.Ordinal));
-        await Eventually.TrueAsync(() => Rejections() == 2, "a rejected report of each package", Stop);
+        await Eventually.TrueAsync(() => Rejections() == 1, "the rejected report of the host", Stop);
         await PutAsync($"{Keyspace}/Title", "new");
         await Eventually.TrueAsync(() => TitleOf(host) == "new", "the change", Stop);
         await host.StopAsync(Stop);
-        Assert.Equal(2, Rejections());
+        Assert.Equal(1, Rejections());
     }
 
     [Fact(Explicit = true)]
