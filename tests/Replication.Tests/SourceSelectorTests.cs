@@ -85,6 +85,28 @@ public sealed class SourceSelectorTests
         Assert.Null(_choice.NextLook(At(1_000)));
     }
 
+    [Theory]
+    [InlineData(null, 300)]
+    [InlineData(100, 100)]
+    public void The_wait_for_a_source_that_fails_after_each_return_has_a_maximum(int? configured, int expected)
+    {
+        var choice = new SourceSelector(configured is { } seconds ? Options with { MaxReturnAfter = At(seconds) } : Options, new Random(1));
+        choice.SetCandidates(["a", "b"]);
+        choice.OnUp("b", At(0));
+        for (var failure = 0; failure < 10; failure++)
+        {
+            Assert.True(choice.OnDescribed("a", Seen("a", 1, 0), Self, Cluster, At(0)));
+            choice.OnLost(At(0));
+            choice.OnUp("a", At(0));
+            choice.OnLost(At(0));
+            choice.OnUp("b", At(0));
+        }
+
+        choice.OnHeard(TimeSpan.Zero, Of(1), At(expected - 1));
+        Assert.Null(choice.NextLook(At(expected - 1)));
+        Assert.Equal("a", choice.NextLook(At(expected)));
+    }
+
     [Fact]
     public void The_first_source_of_a_process_is_left_sooner_for_a_better_one_that_appears()
     {

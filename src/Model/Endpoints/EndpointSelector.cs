@@ -6,6 +6,9 @@ internal sealed record EndpointTimes
     /// <summary>How long an endpoint is used before a preferred one is probed, and between two probes of it.</summary>
     public TimeSpan ReturnAfter { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Longest time without a return to an unstable endpoint, unless <see cref="ReturnAfter"/> is longer.</summary>
+    public TimeSpan MaxReturnAfter { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>Between two probes of an endpoint while the current one is unfit.</summary>
     public TimeSpan ProbePeriod { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -22,9 +25,6 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
 {
     /// <summary>A preferred endpoint that is lost sooner than this after the return to it is unstable.</summary>
     public static readonly TimeSpan StableAfter = TimeSpan.FromMinutes(1);
-
-    /// <summary>Longest time without a return to an unstable endpoint, unless <see cref="EndpointTimes.ReturnAfter"/> is longer.</summary>
-    public static readonly TimeSpan MaxReturnAfter = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<string, State> _states = [];
     private IReadOnlyList<string> _endpoints = [];
@@ -130,7 +130,7 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
             var state = StateOf(lost);
             if (now - _connectedAt < StableAfter)
             {
-                var longest = times.ReturnAfter > MaxReturnAfter ? times.ReturnAfter : MaxReturnAfter;
+                var longest = times.ReturnAfter > times.MaxReturnAfter ? times.ReturnAfter : times.MaxReturnAfter;
                 var next = 2 * (state.ReturnAfter > times.ReturnAfter ? state.ReturnAfter : times.ReturnAfter);
                 state.ReturnAfter = next < longest ? next : longest;
                 state.ReturnAt = now + state.ReturnAfter;

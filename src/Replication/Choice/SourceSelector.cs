@@ -29,6 +29,9 @@ public sealed record SourceOptions
 
     /// <summary>Share by which every time above is made longer or shorter at random, so that children of one source do not move together. Default 0.2.</summary>
     public double Jitter { get; init; } = 0.2;
+
+    /// <inheritdoc cref="EndpointTimes.MaxReturnAfter"/>
+    internal TimeSpan MaxReturnAfter { get; init; } = new EndpointTimes().MaxReturnAfter;
 }
 
 /// <summary>
@@ -38,7 +41,12 @@ public sealed record SourceOptions
 public sealed class SourceSelector(SourceOptions options, Random random)
 {
     private readonly EndpointSelector _selector = new(
-        new() { ReturnAfter = options.ReturnAfter, ProbePeriod = options.LookPeriod, Jitter = options.Jitter }, random);
+        new()
+        {
+            ReturnAfter = options.ReturnAfter, MaxReturnAfter = options.MaxReturnAfter, ProbePeriod = options.LookPeriod,
+            Jitter = options.Jitter,
+        },
+        random);
 
     /// <summary>A source that works has the news of a neighbour within this time.</summary>
     private static readonly TimeSpan BehindAfter = TimeSpan.FromMilliseconds(500);

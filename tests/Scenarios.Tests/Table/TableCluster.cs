@@ -98,7 +98,9 @@ internal sealed class TableCluster : IAsyncDisposable
         {
             Region = RegionName.Parse(region), Certificate = CertificateFiles.Of(PathOf($"ca/{name}.pem")), Patience = Deadline,
             MinFreeDiskBytes = MinFreeBytes, FreeBytes = () => (isHub ? _isHubLow : _areReplicasLow) ? MinFreeBytes - 1 : 100 * MinFreeBytes,
-            Sources = new() { AvoidFor = soon, LookPeriod = soon, FirstReturnAfter = soon, ReturnAfter = soon },
+
+            // Most states make a relay fail. Without a maximum, each failure would double the time until a node returns to its relay.
+            Sources = new() { AvoidFor = soon, LookPeriod = soon, FirstReturnAfter = soon, ReturnAfter = soon, MaxReturnAfter = soon },
         };
     }
 
@@ -171,7 +173,7 @@ internal sealed class TableCluster : IAsyncDisposable
 
         await Eventually.TrueAsync(
             () => this[Node.BehindRelay].Status.Path is [var first, ..] && first.Value == NameOf(Node.Full),
-            "a node behind its relay", Stop);
+            "a node behind its relay", Stop, found: () => $"the path {string.Join(", ", this[Node.BehindRelay].Status.Path)}");
         var links = this[Node.Edge].Services.GetRequiredService<IPeerLinks>();
         await Eventually.TrueAsync(() => links.Current(NodeId.Parse(NameOf(Node.Owner))) is not null, "the link of the edge to its owner", Stop);
     }
