@@ -19,7 +19,7 @@ const lowered = (sentence: string) => sentence[0]!.toLowerCase() + sentence.slic
 /** @param caveat Says that not all readers have this version. */
 export const Words = ({ of, caveat = null }: { of: View; caveat?: string | null }) => (
     <div class="words">
-        {of.problem !== null && <p><span class="badge">Invalid</span> <Shown of={of.problem} /></p>}
+        {of.problem !== null && <p><span class="badge failed">Invalid</span> <Shown of={of.problem} /></p>}
         {of.sentences.map((sentence, i) => i === 0 && caveat !== null
             ? <p key={i}><span class="late">{caveat}:</span> <span class="whole"><Shown of={lowered(sentence)} /></span></p>
             : <p key={i}><Shown of={sentence} /></p>)}
