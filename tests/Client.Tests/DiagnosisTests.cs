@@ -20,7 +20,11 @@ public sealed class DiagnosisTests
 
     private static readonly NodeStatus[] s_healthy = [Hub(0, RaftRole.Leader), Hub(1), Hub(2), Replica("eu-0"), Replica("us-0")];
 
-    private static IReadOnlyList<string> Problems(params IEnumerable<NodeStatus> nodes) => new Inspection([.. nodes], []).Problems;
+    private static IReadOnlyList<string> Problems(params IEnumerable<NodeStatus> nodes)
+    {
+        Assert.DoesNotContain(Diagnosis.Of([.. nodes]), problem => problem.Kind == ProblemKind.Unspecified);
+        return new Inspection([.. nodes], []).Problems;
+    }
 
     [Fact]
     public void A_cluster_in_order_has_no_problems() => Assert.Empty(Problems(s_healthy));

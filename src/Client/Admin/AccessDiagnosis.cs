@@ -9,7 +9,11 @@ internal static class AccessDiagnosis
         .SelectMany(node => node.AccessEnds ?? [], (node, end) => (node.Region, Access: end))
         .OrderBy(one => one.Access.End).DistinctBy(one => (one.Access.Caller, one.Access.IsOfCertificate))
         .Select(one => new Problem(
-            HealthLevel.Attention, Describe(one.Access), null, one.Region, null, "troubleshooting.md#quicksilveraccessexpires"));
+            HealthLevel.Attention, Describe(one.Access), null, one.Region, null, "troubleshooting.md#quicksilveraccessexpires")
+        {
+            Kind = one.Access.IsOfCertificate ? ProblemKind.CertificateOfCallerExpires : ProblemKind.RightsExpire,
+            Subject = one.Access.Caller,
+        });
 
     private static string Describe(AccessEnd access) => access.IsOfCertificate
         ? $"The certificate of application {access.Caller} is valid only until {access.End:u}. Renew it, or it cannot connect from then on."

@@ -19,7 +19,7 @@ internal static class ClockDiagnosis
             var agreeing = hubs.Count(node => ClockSkew.IsTooLarge(node.ClockSkew) && node.ClockSkew > TimeSpan.Zero == skew > TimeSpan.Zero);
             if (agreeing > leader.Members.Length / 2)
             {
-                return [new(HealthLevel.Attention, OfHub(skew), null, leader.Region, null, Help)];
+                return [new(HealthLevel.Attention, OfHub(skew), null, leader.Region, null, Help) { Kind = ProblemKind.HubClock }];
             }
         }
 
@@ -27,7 +27,7 @@ internal static class ClockDiagnosis
             from node in nodes
             where ClockSkew.IsTooLarge(node.ClockSkew)
             let text = $"The hub's time is {ClockSkew.Describe(node.ClockSkew!.Value)} the clock of {node.Node}. Check NTP there and on the hub."
-            select new Problem(HealthLevel.Attention, text, null, node.Region, node.Node, Help);
+            select new Problem(HealthLevel.Attention, text, null, node.Region, node.Node, Help) { Kind = ProblemKind.NodeClock };
     }
 
     /// <summary>A hub of one cannot know that its clock is wrong, so the machine that asks is compared too.</summary>

@@ -77,17 +77,20 @@ internal static class Diagnosis
         // Those are another hub: their leader and their members say nothing of this one.
         var hubs = reached.Except(Replaced(reached)).ToList();
         var region = hubs.Count > 0 ? hubs[0].Region : (RegionName?)null;
-        Problem Say(HealthLevel level, string text, string help, NodeId? node = null, string? command = null) => new(level, text, command, region, node, Manual + help);
+        Problem Say(ProblemKind kind, HealthLevel level, string text, string help, NodeId? node = null, string? command = null) =>
+            new(level, text, command, region, node, Manual + help) { Kind = kind };
         var leaders = hubs.Where(node => node.RaftRole == RaftRole.Leader).OrderByDescending(node => node.Term).ToList();
         var ports = new UnreachedPorts(hubs);
         if (hubs.Count == 0)
         {
-            yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
+            yield return Say(
+                ProblemKind.HubUnreachable, HealthLevel.Failed,
+                "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
         }
         else if (leaders.Count == 0 && !hubs.Exists(node => node.Restore is not null || node.CannotForward is not null))
         {
             yield return Say(
-                HealthLevel.Failed,
+                ProblemKind.NoLeader, HealthLevel.Failed,
                 "The hub has no leader: writes fail. Nodes with data still serve reads. "
                     + "A majority of the members must run and reach each other." + ports.All,
                 "quicksilvernoleader");
@@ -98,6 +101,7 @@ internal static class Diagnosis
         foreach (var node in accepted.Where(node => node.CannotForward is not null))
         {
             yield return Say(
+                ProblemKind.CannotForward,
                 leaders.Count == 0 ? HealthLevel.Failed : HealthLevel.Attention,
                 $"{node.Node} cannot forward writes: {node.CannotForward}. Open that port between the members, "
                 + "and set Quicksilver:Address of each to an address that the others reach.",
@@ -107,7 +111,7 @@ internal static class Diagnosis
         if (leaders.Count > 1 && leaders.DistinctBy(node => node.Cluster).Count() == 1)
         {
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.TwoLeaders, HealthLevel.Attention,
                 $"{string.Join(" and ", leaders.Select(node => node.Node))} report that they are the leader. This is normal for a moment during an election; only the one with the higher term can commit.",
                 "quicksilverelectionsfrequent");
         }
@@ -116,7 +120,7 @@ internal static class Diagnosis
         foreach (var node in candidates.Where(node => leaders.Count > 0 && !AwaitsMove(node)))
         {
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.MemberWithoutLeader, HealthLevel.Attention,
                 $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them."
                     + ports.Of(node.Node.Value),
                 "quicksilverhubdegraded", node.Node) with { StopsWrites = true };
@@ -131,7 +135,9 @@ internal static class Diagnosis
             var needs = $"The hub needs {(members.Length / 2) + 1} of {members.Length} members.";
             if (RevocationDiagnosis.OfAbsent(member, hubs) is { } revoked)
             {
-                yield return Say(HealthLevel.Attention, $"{revoked} {needs}", "quicksilverhubdegraded", name);
+                yield return Say(
+                    ProblemKind.Revoked, HealthLevel.Attention,
+                    $"{revoked} {needs}", "quicksilverhubdegraded", name);
                 continue;
             }
 
@@ -143,11 +149,12 @@ internal static class Diagnosis
             // A repair discards the member's data. Only the member knows that it needs one: from here, a lost disk looks like a network fault.
             yield return starting?.FirstOrDefault(node => node.Node == name) is { Step: var step } waiting
                 ? Say(
-                    HealthLevel.Attention, $"Hub member {member} is starting: {step}. {needs}{(leaders.Count > 0 ? "" : $" {ifGone}")}",
+                    ProblemKind.MemberStarting, HealthLevel.Attention,
+                    $"Hub member {member} is starting: {step}. {needs}{(leaders.Count > 0 ? "" : $" {ifGone}")}",
                     "quicksilverhubdegraded", name,
                     waiting.AwaitsRepair && leaders.Count > 0 ? $"qs hub repair {member}" : null)
                 : Say(
-                    HealthLevel.Attention,
+                    ProblemKind.MemberUnreachable, HealthLevel.Attention,
                     $"Hub member {member} is not reachable. {needs} Check its process and its network. {ifGone}{ports.Of(member)}",
                     "quicksilverhubdegraded", name);
         }
@@ -155,7 +162,7 @@ internal static class Diagnosis
         foreach (var node in accepted.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
         {
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.NotAMember, HealthLevel.Attention,
                 $"{node.Node} is a hub node but not a member. " + (node.Setup == SetupAdvice.Chart
                     ? "The operator adds it or removes its pod, as hub.members of the Helm release says."
                     : $"Run 'qs hub add {node.Node} --endpoint {node.RaftEndpoint ?? "HOST:PORT"}', or stop it."),
@@ -165,39 +172,41 @@ internal static class Diagnosis
         foreach (var joining in new UnreachedPorts(leaders.Take(1)).Nodes.Except(members))
         {
             yield return Say(
-                HealthLevel.Attention, $"{joining} cannot join the hub.{ports.Of(joining)} Open that port between the hub machines.",
-                "a-port-is-closed");
+                ProblemKind.MemberNotJoined, HealthLevel.Attention,
+                $"{joining} cannot join the hub.{ports.Of(joining)} Open that port between the hub machines.",
+                "a-port-is-closed") with { Subject = joining };
         }
 
         foreach (var awaited in (setup == SetupAdvice.Joined ? leaders.FirstOrDefault()?.Invited : null) ?? [])
         {
             var ifGone = members.Length == 3 ? $"run 'qs hub remove {awaited}'" : SetupAdvice.ReplaceMember(setup, awaited);
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.MemberNotJoined, HealthLevel.Attention,
                 $"{awaited} is approved as a hub member, but has not joined yet. Start it, or check its log if it runs. "
                 + $"If its machine is gone for good, {ifGone}.",
-                "quicksilverhubdegraded", null, "qs hub list") with { StopsWrites = true };
+                "quicksilverhubdegraded", null, "qs hub list") with { StopsWrites = true, Subject = awaited };
         }
 
         foreach (var hold in (leaders.FirstOrDefault()?.Holds ?? []).Select(hold => hold.Split(' ', 2)))
         {
             yield return Say(
-                HealthLevel.Attention, $"Keyspace '{hold[0]}' is held, because {hold[^1]}. {RolloutWords.AdviceFor(hold[0])}",
-                "quicksilverrolloutheld", null, $"qs rollout status {hold[0]}");
+                ProblemKind.RolloutHeld, HealthLevel.Attention,
+                $"Keyspace '{hold[0]}' is held, because {hold[^1]}. {RolloutWords.AdviceFor(hold[0])}",
+                "quicksilverrolloutheld", null, $"qs rollout status {hold[0]}") with { Subject = hold[0] };
         }
 
         foreach (var doubt in (leaders.FirstOrDefault()?.Undecided ?? []).Select(doubt => doubt.Split(' ', 2)))
         {
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.RolloutUndecided, HealthLevel.Attention,
                 $"A change of keyspace '{doubt[0]}' waits for a decision, because {doubt[^1]}. {RolloutWords.AdviceForDoubts(doubt[0])}",
-                "quicksilverrolloutundecided", null, $"qs rollout status {doubt[0]}");
+                "quicksilverrolloutundecided", null, $"qs rollout status {doubt[0]}") with { Subject = doubt[0] };
         }
 
         if (members.Length == 2)
         {
             yield return Say(
-                HealthLevel.Attention,
+                ProblemKind.TwoMembers, HealthLevel.Attention,
                 "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited)."
                 + (setup is null ? "" : $" If none is, {SetupAdvice.AddMember(setup)}."),
                 "quicksilverhubdegraded", null, "qs hub list");
@@ -240,25 +249,32 @@ internal static class Diagnosis
     /// <summary>What is wrong with one node, with its urgency: 0 comes first.</summary>
     private static IEnumerable<(int Rank, Problem Problem)> Of(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
     {
-        (int Rank, Problem Problem) Say(int rank, string text, string help, string? command = null) =>
-            (rank, new(rank == 0 ? HealthLevel.Failed : HealthLevel.Attention, text, command, node.Region, node.Node, Manual + help));
+        (int Rank, Problem Problem) Say(ProblemKind kind, int rank, string text, string help, string? command = null) =>
+            (rank, new(rank == 0 ? HealthLevel.Failed : HealthLevel.Attention, text, command, node.Region, node.Node, Manual + help)
+            {
+                Kind = kind,
+            });
         var missesWrites = WriteReach.Misses(node, nodes);
-        (int Rank, Problem Problem) Explain(int rank, string text, string help, string? command = null) =>
-            (rank, Say(rank, text, help, command).Problem with { StopsWrites = missesWrites });
+        (int Rank, Problem Problem) Explain(ProblemKind kind, int rank, string text, string help, string? command = null) =>
+            (rank, Say(kind, rank, text, help, command).Problem with { StopsWrites = missesWrites });
         var condition = node.GetCondition();
         var isEmpty = node.Cluster.IsNone;
         var reads = isEmpty ? "It has no data, and serves no reads." : "It still serves reads.";
         if (RevocationDiagnosis.OfRunning(node, nodes) is { } revoked)
         {
-            yield return Say(0, revoked, "a-node-is-not-ready");
+            yield return Say(ProblemKind.Revoked, 0, revoked, "a-node-is-not-ready");
         }
         else if (condition == NodeCondition.Stopped)
         {
-            yield return Say(0, $"{node.Node} is {node.State}", "quicksilverreplicationstopped", "qs verify");
+            yield return Say(
+                ProblemKind.ReplicationStopped, 0,
+                $"{node.Node} is {node.State}", "quicksilverreplicationstopped", "qs verify");
         }
         else if (condition == NodeCondition.StorageFailed)
         {
-            yield return Say(0, $"{node.Node} has stopped ({node.State}). Free or replace its disk, then restart it.", "disk-failure");
+            yield return Say(
+                ProblemKind.StorageFailed, 0,
+                $"{node.Node} has stopped ({node.State}). Free or replace its disk, then restart it.", "disk-failure");
         }
         else if (condition == NodeCondition.Corrupted)
         {
@@ -266,59 +282,74 @@ internal static class Diagnosis
             var repair = node.Role == NodeRole.Hub ? $"qs hub repair {node.Node} --force" : null;
             var advice = repair is null ? "" : $" Run '{repair}' against another hub node.";
             yield return node.Members.Length == 1
-                ? Say(0, $"{node.Node} is {node.State} It is the only member: restore a backup, or make one from a region.", "quicksilvercorruption")
-                : Say(0, $"{node.Node} is {node.State}{advice}", "quicksilvercorruption", repair);
+                ? Say(
+                    ProblemKind.Corrupted, 0,
+                    $"{node.Node} is {node.State} It is the only member: restore a backup, or make one from a region.", "quicksilvercorruption")
+                : Say(ProblemKind.Corrupted, 0, $"{node.Node} is {node.State}{advice}", "quicksilvercorruption", repair);
         }
         else if (condition == NodeCondition.Fenced)
         {
             // Otherwise the problem of the restore explains its lag.
             if (!RestoreDiagnosis.IsWaiting(node, nodes) && !Replaced(nodes).Contains(node))
             {
-                yield return Explain(2, $"{node.Node} does not follow the restored hub yet. {reads}", "quicksilverdegraded");
+                yield return Explain(
+                    ProblemKind.BeforeRestore, 2,
+                    $"{node.Node} does not follow the restored hub yet. {reads}", "quicksilverdegraded");
             }
         }
         else if (node.Steering?.Pause is { } pause)
         {
             yield return Explain(
-                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. {reads} "
+                ProblemKind.Paused, 2,
+                $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. {reads} "
                 + $"To end the pause, run 'qs replication resume --node {node.Node}'.",
                 "replication-is-paused-or-pinned", $"qs replication resume --node {node.Node}");
         }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
         {
             yield return Explain(
-                2, $"{node.Node} does not replicate ({node.State}). {reads}{HowToFindHub(node, nodes)}", "quicksilverdisconnected");
+                ProblemKind.Disconnected, 2,
+                $"{node.Node} does not replicate ({node.State}). {reads}{HowToFindHub(node, nodes)}", "quicksilverdisconnected");
         }
         else if (node.Role == NodeRole.Replica && isEmpty && node.NotReady is not null)
         {
-            yield return Explain(2, $"{node.Node} has no data yet, and serves no reads ({node.State}).", "quicksilvernodedown");
+            yield return Explain(
+                ProblemKind.NoData, 2,
+                $"{node.Node} has no data yet, and serves no reads ({node.State}).", "quicksilvernodedown");
         }
         else if (node.Role == NodeRole.Replica && node.Lag > MaxLag)
         {
             yield return Explain(
-                3, $"{node.Node} lags: last caught up {node.Lag.Value.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago, {node.LagRevisions} revisions behind its upstream.",
+                ProblemKind.Lagging, 3,
+                $"{node.Node} lags: last caught up {node.Lag.Value.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago, {node.LagRevisions} revisions behind its upstream.",
                 "quicksilverlaghigh", "qs lag");
         }
         else if (node is { Role: NodeRole.Replica, Lag: null })
         {
-            yield return Explain(3, $"{node.Node} replicates but has not caught up with its upstream yet.", "quicksilverlaghigh", "qs lag");
+            yield return Explain(
+                ProblemKind.Lagging, 3,
+                $"{node.Node} replicates but has not caught up with its upstream yet.", "quicksilverlaghigh", "qs lag");
         }
         else if (node.NotReady is { } why && condition != NodeCondition.DiskFull && !Replaced(nodes).Contains(node))
         {
             yield return AwaitsMove(node)
-                ? Explain(1, $"{node.Node} is not ready: {why}.", "a-hub-member-has-a-new-address", $"qs hub move --gateway {node.Gateway}")
-                : Explain(2, $"{node.Node} is not ready: {why}.", "quicksilvernodedown");
+                ? Explain(
+                    ProblemKind.NotReady, 1,
+                    $"{node.Node} is not ready: {why}.", "a-hub-member-has-a-new-address", $"qs hub move --gateway {node.Gateway}")
+                : Explain(ProblemKind.NotReady, 2, $"{node.Node} is not ready: {why}.", "quicksilvernodedown");
         }
         else if (missesWrites && condition != NodeCondition.DiskFull && node is { RaftRole: not RaftRole.Candidate, CannotForward: null })
         {
-            yield return Explain(3, $"{node.Node} gets no changes ({node.State}). {reads}", "quicksilverdegraded");
+            yield return Explain(
+                ProblemKind.Disconnected, 3,
+                $"{node.Node} gets no changes ({node.State}). {reads}", "quicksilverdegraded");
         }
 
         if (node.Steering is { Pin: { } pin } steering
             && (steering.Source is null || (steering.Pause is null && (condition is NodeCondition.Disconnected or NodeCondition.Retrying || node.Lag > MaxLag))))
         {
             yield return Say(
-                1,
+                ProblemKind.Pinned, 1,
                 $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail. "
                 + $"To end the pin, run 'qs replication source --auto --node {node.Node}'.",
                 "replication-is-paused-or-pinned", $"qs replication source --auto --node {node.Node}");
@@ -326,19 +357,20 @@ internal static class Diagnosis
 
         if (node.Notice is { } notice)
         {
-            yield return Say(2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
+            yield return Say(ProblemKind.MembershipStore, 2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
         }
 
         if (node.CertificateEnd is { } end)
         {
             yield return Say(
-                2, $"{node.Node}: its certificate, or an authority in its chain, is valid only until {end:u}. "
+                ProblemKind.CertificateExpires, 2,
+                $"{node.Node}: its certificate, or an authority in its chain, is valid only until {end:u}. "
                 + $"New connections fail from then on. {node.RenewalAdvice ?? "Renew it"}.", "quicksilvercertificateexpires");
         }
 
         foreach (var loop in node.FailingLoops ?? [])
         {
-            yield return Say(2, $"{node.Node}: {Describe(loop)}", "quicksilvertaskfailing");
+            yield return Say(ProblemKind.TaskFailing, 2, $"{node.Node}: {Describe(loop)}", "quicksilvertaskfailing");
         }
 
         // All hub members find the same problems of rights.
@@ -346,34 +378,42 @@ internal static class Diagnosis
         {
             if (ReferenceEquals(node, nodes.First(other => other.CopyProblems?.Contains(problem) == true)))
             {
-                yield return Say(2, problem, "copies-of-a-staged-keyspace");
+                yield return Say(ProblemKind.StagedCopies, 2, problem, "copies-of-a-staged-keyspace");
             }
         }
 
         if (node.Shards?.Problem is { } blocked)
         {
-            yield return Say(1, $"{node.Node}: {blocked}.", "quicksilvershardmovestuck", $"qs region shard status {node.Region}");
+            yield return Say(
+                ProblemKind.ShardsBlocked, 1,
+                $"{node.Node}: {blocked}.", "quicksilvershardmovestuck", $"qs region shard status {node.Region}");
         }
 
         if (condition == NodeCondition.DiskFull)
         {
-            yield return Explain(1, $"{node.Node} takes no new data ({node.State}). {HowToFreeSpace(node)}", "quicksilverdisklow", "qs status --disk");
+            yield return Explain(
+                ProblemKind.DiskFull, 1,
+                $"{node.Node} takes no new data ({node.State}). {HowToFreeSpace(node)}", "quicksilverdisklow", "qs status --disk");
         }
         else if (node.FreeBytes < LowDisk)
         {
-            yield return Say(1, $"{node.Node} has {node.FreeBytes / (1 << 20)} MiB of free disk space.", "quicksilverdisklow", "qs status --disk");
+            yield return Say(
+                ProblemKind.DiskLow, 1,
+                $"{node.Node} has {node.FreeBytes / (1 << 20)} MiB of free disk space.", "quicksilverdisklow", "qs status --disk");
         }
 
         if (node.Uptime < Recent && nodes.Any(other => other.Uptime > 10 * Recent))
         {
-            yield return Say(4, $"{node.Node} started {node.Uptime.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago.", "exit-codes");
+            yield return Say(
+                ProblemKind.JustStarted, 4,
+                $"{node.Node} started {node.Uptime.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago.", "exit-codes");
         }
 
         if (nodes.FirstOrDefault(other => other.Cluster != node.Cluster && !other.Cluster.IsNone) is { } foreigner && !node.Cluster.IsNone
             && (node.Node.Value, node.Gateway).CompareTo((foreigner.Node.Value, foreigner.Gateway)) < 0)
         {
             yield return Say(
-                0,
+                ProblemKind.OtherCluster, 0,
                 node.Node != foreigner.Node
                     ? $"{node.Node} and {foreigner.Node} belong to different clusters."
                     : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways and the Upstreams of replicas, and give each cluster of version 0.1 its own membership store.",

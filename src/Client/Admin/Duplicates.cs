@@ -17,7 +17,7 @@ internal static class Duplicates
         where twins.Count > 1 && twins.Where(node => !node.Cluster.IsNone).DistinctBy(node => node.Cluster).Count() <= 1
         let places = string.Join(" and ", twins.Select(node => node.Gateway).Order(StringComparer.Ordinal))
         let text = $"{twins.Count} running nodes are named {same.Key}, at {places}. Stop all but one, or give each its own NodeId."
-        select new Problem(HealthLevel.Failed, text, null, twins[0].Region, same.Key, Help);
+        select new Problem(HealthLevel.Failed, text, null, twins[0].Region, same.Key, Help) { Kind = ProblemKind.DuplicateName };
 
     /// <summary>Regions can be in different networks that use the same addresses.</summary>
     private static IEnumerable<Problem> OfGateways(IReadOnlyList<NodeStatus> nodes) =>
@@ -26,5 +26,5 @@ internal static class Duplicates
         let names = same.Select(node => node.Node.Value).Distinct().Order(StringComparer.Ordinal).ToList()
         where names.Count > 1
         let text = $"{string.Join(" and ", names)} announce the same gateway {same.Key}. Give each its own Address or AdvertisedGateway."
-        select new Problem(HealthLevel.Attention, text, null, same.First().Region, null, Help);
+        select new Problem(HealthLevel.Attention, text, null, same.First().Region, null, Help) { Kind = ProblemKind.DuplicateGateway };
 }

@@ -66,7 +66,10 @@ internal static class OverviewSummary
                 RevocationDiagnosis.OfAbsent(node, nodes)
                     ?? $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}",
                 null, region, NodeId.TryParse(node, out var id) ? id : null,
-                "troubleshooting.md#quicksilvernodedown"))
+                "troubleshooting.md#quicksilvernodedown")
+            {
+                Kind = RevocationDiagnosis.OfAbsent(node, nodes) is null ? ProblemKind.NodeUnreachable : ProblemKind.Revoked,
+            })
             .Concat(Diagnosis.OfShards(region, nodes)).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Severity).ToList();
         var isFailed = nodes.All(node => node.GetLevel() == HealthLevel.Failed);
         var lag = nodes.Any(node => node.Lag is null) ? null : nodes.Max(node => node.Lag);
@@ -76,6 +79,8 @@ internal static class OverviewSummary
             nodes.Count, silent.Count, new(nodes.Min(node => node.Position.Revision.Value)), behind, lag, nodes.Sum(node => node.ReadsPerSecond), GatewaysOf(nodes),
             [.. problems.Take(MaxRegionProblems)], TimeSpan.Zero);
     }
+
+    public static bool IsInSync(TimeSpan? lag, long? behind) => lag <= Level || (lag <= Diagnosis.MaxLag && behind == 0);
 
     private static string StateOf(IReadOnlyList<NodeStatus> nodes, bool isFailed, TimeSpan? lag, long? behind)
     {
@@ -91,8 +96,7 @@ internal static class OverviewSummary
         }
 
         // The relay alone is connected to the outside: the others go on pulling from it.
-        var isLevel = lag <= Level || (lag <= Diagnosis.MaxLag && behind == 0);
-        if (isLevel && !conditions.TrueForAll(condition => condition == NodeCondition.Disconnected))
+        if (IsInSync(lag, behind) && !conditions.TrueForAll(condition => condition == NodeCondition.Disconnected))
         {
             return "in sync";
         }
@@ -119,7 +123,8 @@ internal static class OverviewSummary
             [
                 new(
                     HealthLevel.Silent, $"Region {region.Region} has not reported for {since}. It may still serve reads.",
-                    region.Gateways is [var gateway, ..] ? $"qs status --gateway {gateway}" : null, region.Region, null, "troubleshooting.md#quicksilverdisconnected"),
+                    region.Gateways is [var gateway, ..] ? $"qs status --gateway {gateway}" : null, region.Region, null,
+                    "troubleshooting.md#quicksilverdisconnected") { Kind = ProblemKind.RegionSilent },
             ],
         };
     }
@@ -136,7 +141,11 @@ internal static class OverviewSummary
             : $"Region {region} has not reported yet.";
         string[] gateways = [.. nodes.Where(node => node.HasAddress).Select(node => node.Gateway).Take(MaxGateways)];
         var command = gateways is [var first, ..] ? $"qs status --gateway {first}" : "qs status";
-        Problem[] problems = [new(level, text, command, region, null, "troubleshooting.md#quicksilvernodedown"), .. Absences(nodes)];
+        var silence = new Problem(level, text, command, region, null, "troubleshooting.md#quicksilvernodedown")
+        {
+            Kind = isOverdue ? ProblemKind.RegionSilent : ProblemKind.RegionAwaited,
+        };
+        Problem[] problems = [silence, .. Absences(nodes)];
         var shown = problems.Take(MaxRegionProblems);
         return new(region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. shown], waited);
     }
@@ -158,7 +167,7 @@ internal static class OverviewSummary
         where node.Absence is not null
         select new Problem(
             HealthLevel.Attention, $"{node.Node} {node.Absence}. {Diagnosis.IfGone(node.Node.Value)}", null, node.Region, node.Node,
-            "troubleshooting.md#quicksilvernodedown");
+            "troubleshooting.md#quicksilvernodedown") { Kind = ProblemKind.NodeUnreachable };
 
     /// <summary>A hub that a region has not heard of for too long.</summary>
     /// <param name="age">Of the figures.</param>
@@ -169,7 +178,8 @@ internal static class OverviewSummary
         [
             new(
                 HealthLevel.Silent, $"The hub has not answered for {Duration(age)}: writes fail here. Reads continue.",
-                hub.Gateways is [var gateway, ..] ? $"qs status --gateway {gateway}" : null, hub.Region, null, "troubleshooting.md#quicksilverdisconnected"),
+                hub.Gateways is [var gateway, ..] ? $"qs status --gateway {gateway}" : null, hub.Region, null,
+                "troubleshooting.md#quicksilverdisconnected") { Kind = ProblemKind.HubUnreachable },
         ],
     };
 

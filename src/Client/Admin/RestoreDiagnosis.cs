@@ -20,7 +20,10 @@ internal static class RestoreDiagnosis
             yield return new(
                 HealthLevel.Failed,
                 $"Writes fail at {names}: {string.Join("; ", reports)}. Reads are served, except linearizable ones. {heard.Advice}.",
-                heard.Command, fenced[0].Region, fenced[0].Node, "maintenance.md#dismiss-a-restore");
+                heard.Command, fenced[0].Region, fenced[0].Node, "maintenance.md#dismiss-a-restore")
+            {
+                Kind = ProblemKind.RestoreAnnounced,
+            };
         }
     }
 
@@ -35,7 +38,7 @@ internal static class RestoreDiagnosis
             + "that of the restore. Only one of them can continue. If the restore was a test or a mistake, stop the restored hub and run "
             + $"'qs hub dismiss-restore {restored.Position.History}'. If it replaces this hub, stop {member.Node} at {member.Gateway} "
             + "and move its data directory away: its later writes are not in the restore.",
-            null, member.Region, member.Node, "maintenance.md#dismiss-a-restore");
+            null, member.Region, member.Node, "maintenance.md#dismiss-a-restore") { Kind = ProblemKind.BeforeRestore };
     }
 
     /// <summary>True if a node has heard of a restore whose hub is not among the nodes.</summary>

@@ -37,6 +37,13 @@ public sealed record Problem(
     [Id(6)]
     internal bool StopsWrites { get; init; }
 
+    [Id(7)]
+    internal ProblemKind Kind { get; init; }
+
+    /// <summary>The keyspace, caller or joining node that the problem is about. Null for the other kinds.</summary>
+    [Id(8)]
+    internal string? Subject { get; init; }
+
     /// <summary>The level for exit codes and colours. From <see cref="HealthLevel.Silent"/> on, the cluster is degraded.</summary>
     internal HealthLevel Severity => StopsWrites ? HealthLevel.Failed : Level;
 }

@@ -131,6 +131,8 @@ internal static class ReportCheck
         problem.Node is { } node && NodeId.TryParse(node.Value, out _) ? node : null, problem.Help is { } help ? Clean(help, MaxStateLength * 2) : null)
     {
         StopsWrites = problem.StopsWrites,
+        Kind = problem.Kind,
+        Subject = problem.Subject is { } subject ? Clean(subject, MaxStateLength * 2) : null,
     };
 
     /// <summary>One of a later build is worth a look.</summary>

@@ -16,7 +16,7 @@ internal static class OwnerAdvice
             var owner = absent[i];
             Problem Say(string advice, string? command) => new(
                 HealthLevel.Attention, $"{owner} is an owner of shards in region {region} and does not respond. {advice}", command, region, owner,
-                "troubleshooting.md#quicksilvershardcopiesmissing");
+                "troubleshooting.md#quicksilvershardcopiesmissing") { Kind = ProblemKind.NodeUnreachable };
             Problem IfGone(string command) => Say($"Start it. If it is gone for good, run '{command}'.", command);
             if (table.IsMoving && table.NextOwners?.Contains(owner) == true)
             {

@@ -75,7 +75,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
             yield return new(
                 HealthLevel.Failed,
                 $"Region {region} has no complete copy of {none} of {Copies.Length} shards. Their values come from the upstream, and reads fail without it. Start or replace the owners.",
-                status, region, null, Manual + "quicksilvershardcopiesmissing");
+                status, region, null, Manual + "quicksilvershardcopiesmissing") { Kind = ProblemKind.ShardsMissing };
         }
 
         foreach (var problem in OwnerAdvice.Of(region, this))
@@ -87,7 +87,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
         {
             yield return new(
                 HealthLevel.Attention, $"Region {region} has fewer than {Newest.Copies} complete copies of {few} of {Copies.Length} shards. An owner is down or still fetching.",
-                status, region, null, Manual + "quicksilvershardcopiesmissing");
+                status, region, null, Manual + "quicksilvershardcopiesmissing") { Kind = ProblemKind.ShardCopiesMissing };
         }
 
         if (Newest.IsMoving && !AbsentOwners.Intersect(Newest.NextOwners ?? []).Any())
@@ -98,7 +98,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
                 IsSettled
                     ? $"Region {region} has an unfinished move of shards. Its running nodes are ready: run '{resume}'."
                     : $"Region {region} is moving shards. If the command was interrupted, run '{resume}'.",
-                resume, region, null, Manual + "quicksilvershardmovestuck");
+                resume, region, null, Manual + "quicksilvershardmovestuck") { Kind = ProblemKind.ShardsMoving };
         }
     }
 }
