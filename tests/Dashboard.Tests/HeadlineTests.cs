@@ -14,6 +14,28 @@ public sealed class HeadlineTests
     private static void Says(HealthLevel level, string text, HubOverview? hub, RegionOverview[] regions, params Problem[] problems) =>
         Assert.Equal((level, text), Headline.Of(new(new(default, hub, default, regions, problems), 0, 1, null), default, []));
 
+    private static Problem Of(ProblemKind kind) =>
+        new(HealthLevel.Attention, "Evidence.", null, RegionName.Parse("hub"), NodeId.Parse("hub-0"), null) { Kind = kind, Subject = "shop" };
+
+    [Fact]
+    public void Each_kind_of_problem_has_a_short_title_of_its_own()
+    {
+        var words = Enum.GetValues<ProblemKind>().Except([ProblemKind.Unspecified]).Select(kind => ProblemWords.Of(Of(kind))).ToList();
+
+        Assert.All(words, one => Assert.True(one is { Label.Length: <= 25, Title.Length: <= 50 }));
+        Assert.Distinct(words.Select(one => one!.Title));
+    }
+
+    [Fact]
+    public void The_end_of_a_callers_rights_is_not_a_fault_of_the_region_that_reports_it()
+    {
+        var problem = Of(ProblemKind.RightsExpire);
+        var region = Regions(HealthLevel.Attention)[0] with { Problems = [problem] };
+
+        Says(HealthLevel.Attention, "The rights of shop are expiring.", Hub(HealthLevel.Ok), [region], problem);
+        Says(HealthLevel.Attention, "The region needs attention.", Hub(HealthLevel.Ok), [region with { SilentNodes = 1 }], problem);
+    }
+
     [Fact]
     public void The_worst_is_said_first()
     {
@@ -22,7 +44,10 @@ public sealed class HeadlineTests
         Says(Ok, "All 3 regions are in sync.", Hub(Ok), Regions(Ok, Ok, Ok));
         Says(Ok, "Both regions are in sync.", Hub(Ok), Regions(Ok, Ok));
         Says(Ok, "The hub works. There are no regions.", Hub(Ok), []);
-        Says(Bad, "hub-0 has 900.5 MiB of free disk space.", Hub(Ok), Regions(Ok), new Problem(Bad, "hub-0 has 900.5 MiB of free disk space. Free some.", null, null, null, null));
+        Says(Ok, "1 region is a few seconds behind.", Hub(Ok), [Regions(Ok)[0] with { Lag = TimeSpan.FromSeconds(6), LagRevisions = 9 }]);
+        Says(Bad, "Node hub-0 is low on disk space.", Hub(Bad), Regions(Ok), Of(ProblemKind.DiskLow));
+        Says(Bad, "2 rollouts are held.", Hub(Bad), Regions(Ok), Of(ProblemKind.RolloutHeld), Of(ProblemKind.RolloutHeld));
+        Says(Bad, "The cluster needs attention.", Hub(Bad), Regions(Ok), Of((ProblemKind)byte.MaxValue));
         Says(Bad, "1 of 3 regions needs attention.", Hub(Ok), Regions(Bad, Ok, Ok));
         Says(HealthLevel.Failed, "2 of 3 regions need attention.", Hub(Bad), Regions(HealthLevel.Failed, Bad, Ok));
         Says(HealthLevel.Failed, "The hub takes no writes. Regions still serve reads.", Hub(HealthLevel.Failed), Regions(Bad));

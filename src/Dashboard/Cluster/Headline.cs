@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 
 namespace Quicksilver.Dashboard;
@@ -18,7 +19,8 @@ internal static class Headline
     private static (HealthLevel Level, string Text) Of(Overview overview)
     {
         var regions = overview.Regions;
-        var bad = regions.Count(region => region.Level > HealthLevel.Ok);
+        var bad = regions.Count(region => ProblemPlaces.LevelOf(region) > HealthLevel.Ok);
+        var behind = regions.Count(region => region.Lag is not null && !OverviewSummary.IsInSync(region.Lag, region.LagRevisions));
         var level = regions.Select(region => region.Level).Append(overview.Hub?.Level ?? HealthLevel.Failed).Concat(overview.Problems.Select(problem => problem.Severity)).Max();
         return (level, overview.Hub switch
         {
@@ -26,7 +28,8 @@ internal static class Headline
             { Level: HealthLevel.Silent } => "Nothing has been heard of the hub for a while. Regions still serve reads.",
             { Level: HealthLevel.Failed } => "The hub takes no writes. Regions still serve reads.",
             _ when bad > 0 => bad == regions.Length && bad == 1 ? "The region needs attention." : $"{bad} of {regions.Length} regions need{(bad == 1 ? "s" : "")} attention.",
-            _ when level > HealthLevel.Ok => overview.Problems.Length > 0 ? FirstSentence(overview.Problems[0].Text) : "The hub needs attention.",
+            _ when level > HealthLevel.Ok => Summarize(overview.Problems),
+            _ when behind > 0 => behind == 1 ? "1 region is a few seconds behind." : $"{behind} regions are a few seconds behind.",
             _ => regions.Length switch
             {
                 0 => "The hub works. There are no regions.",
@@ -37,8 +40,16 @@ internal static class Headline
         });
     }
 
-    /// <summary>Not at a point within a number or a name.</summary>
-    private static string FirstSentence(string text) => text.IndexOf(". ", StringComparison.Ordinal) is var end and > 0 ? text[..(end + 1)] : text;
+    /// <param name="problems">The worst problem is the first.</param>
+    private static string Summarize(Problem[] problems)
+    {
+        if (problems.Length > 1 && problems.All(problem => problem.Kind == ProblemKind.RolloutHeld))
+        {
+            return $"{problems.Length} rollouts are held.";
+        }
+
+        return problems is [var worst, ..] && ProblemWords.Of(worst) is { } words ? $"{words.Title}." : "The cluster needs attention.";
+    }
 
     private static string Text(TimeSpan age) => age.TotalSeconds < 100
         ? $"{age.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s"

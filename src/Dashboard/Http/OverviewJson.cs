@@ -15,6 +15,7 @@ internal static class OverviewJson
         json.WriteFigure("age", overview is null ? null : age.TotalSeconds);
         json.WriteString("headline", headline);
         json.WriteString("level", Name(level));
+        json.WriteBoolean("isStale", seen.Problem is not null);
         WriteHub(json, overview?.Hub, (overview?.HubAge ?? default) + age);
         json.WriteStartArray("regions");
         foreach (var region in overview?.Regions ?? [])
@@ -26,12 +27,13 @@ internal static class OverviewJson
         json.WriteStartArray("problems");
         if (seen.Problem is { } problem)
         {
-            Write(json, new(HealthLevel.Failed, problem, null, null, null, null));
+            Write(json, new(HealthLevel.Failed, problem, null, null, null, null), "The dashboard cannot reach the cluster");
         }
 
-        foreach (var known in overview?.Problems ?? [])
+        // Every region that a caller uses reports the end of its access.
+        foreach (var known in (overview?.Problems ?? []).DistinctBy(one => ProblemPlaces.IsOfCaller(one) ? one with { Region = null } : one))
         {
-            Write(json, known);
+            Write(json, known, ProblemWords.Of(known)?.Title ?? known.Text);
         }
 
         json.WriteEndArray();
@@ -58,7 +60,7 @@ internal static class OverviewJson
 
         json.WriteStartObject("hub");
         json.WriteString("region", hub.Region.Value);
-        json.WriteString("level", Name(hub.Level));
+        json.WriteString("level", Name(ProblemPlaces.LevelOf(hub)));
         json.WriteFigure("age", age.TotalSeconds);
         json.WriteNumber("revision", hub.Revision.Value);
         json.WriteFigure("writesPerSecond", hub.WritesPerSecond);
@@ -67,6 +69,8 @@ internal static class OverviewJson
         json.WriteNumber("queuedCommands", hub.QueuedCommands);
         json.WriteNames("members", hub.Members);
         json.WriteNames("missing", hub.Missing);
+        json.WriteNumber("heldRollouts", hub.Problems.Count(problem => problem.Kind == ProblemKind.RolloutHeld));
+        WriteFaults(json, hub.Problems);
         json.WriteEndObject();
     }
 
@@ -74,8 +78,9 @@ internal static class OverviewJson
     {
         json.WriteStartObject();
         json.WriteString("region", region.Region.Value);
-        json.WriteString("level", Name(region.Level));
+        json.WriteString("level", Name(ProblemPlaces.LevelOf(region)));
         json.WriteString("state", region.State);
+        WriteFaults(json, region.Problems);
         json.WriteString("upstream", region.Upstream?.Value);
         json.WriteNumber("nodes", region.Nodes);
         json.WriteNumber("silentNodes", region.SilentNodes);
@@ -90,10 +95,31 @@ internal static class OverviewJson
         json.WriteEndObject();
     }
 
-    private static void Write(Utf8JsonWriter json, Problem problem)
+    /// <summary>Each place lists its own faults, because the list of all problems has a limit.</summary>
+    private static void WriteFaults(Utf8JsonWriter json, Problem[] problems)
+    {
+        json.WriteStartArray("faults");
+        foreach (var problem in problems.Where(ProblemPlaces.IsOfNodes))
+        {
+            json.WriteStartObject();
+            json.WriteString("level", Name(problem.Severity));
+            json.WriteString("kind", $"{problem.Kind}");
+            json.WriteString("node", problem.Node?.Value);
+            json.WriteString("label", ProblemWords.Of(problem)?.Label ?? "needs attention");
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static void Write(Utf8JsonWriter json, Problem problem, string title)
     {
         json.WriteStartObject();
         json.WriteString("level", Name(problem.Severity));
+        json.WriteString("kind", $"{problem.Kind}");
+        json.WriteString("title", title);
+        json.WriteString("keyspace", ProblemPlaces.IsOfRollout(problem) ? problem.Subject : null);
+        json.WriteString("caller", ProblemPlaces.IsOfCaller(problem) ? problem.Subject : null);
         json.WriteString("text", problem.Text);
         json.WriteString("command", problem.Command);
         json.WriteString("region", problem.Region?.Value);

@@ -29,14 +29,15 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
 
         view.Delay("us", TimeSpan.FromSeconds(41), new(HealthLevel.Attention, "Region us is 41 s behind.", "qs lag", RegionName.Parse("us"), null, null));
         await page.SeeAsync("1 of 2 regions needs attention.");
-        var text = await page.TextAsync();
-        Assert.Equal(["1 of 2 regions needs attention.", "Region us is 41 s behind.", $"qs lag --gateway {hub.Address}"], text.Split('\n').Where(line => line.Contains("attention", StringComparison.Ordinal) || line.Contains("is 41", StringComparison.Ordinal) || line.StartsWith("qs lag", StringComparison.Ordinal)));
+        await page.ClickAsync("Details: Region us is 41 s behind.");
+        await page.SeeAsync($"qs lag --gateway {hub.Address}");
         Assert.Equal("us", (await page.RunAsync("document.querySelector('.regions tbody a').innerText")).GetString());
 
         hub.Target = Ports.Free();
         hub.Cut();
         view.Problem = "The hub does not answer.";
         await page.SeeAsync("The cluster does not answer. What you see is");
+        await page.SeeAsync("Last known state");
         await page.SeeAsync("41 s behind");
         await page.GoAsync("/keyspaces/board-story/keys");
         await page.ClickAsync("checkout");

@@ -22,6 +22,7 @@ public sealed class NightTests(Browser browser, SharedCluster shared)
 
         await page.SeeAsync("<production>");
         await page.SeeAsync("silent for 3 min\tnot known\tnot known\tnot known");
+        await page.ClickAsync("Details: No contact with region eu");
         await page.SeeAsync("qs status --gateway 10.0.0.1:30000 --certificate '/my keys/a.pem'");
         await page.ClickAsync("What to do");
         await page.SeeAsync("Impact:");

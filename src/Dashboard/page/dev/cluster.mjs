@@ -25,6 +25,7 @@ export class Cluster {
 
         const states = { ok: 'in sync', attention: '41 s behind', failed: 'stopped', silent: 'silent for 3 min' };
         const regions = this.regions.map(({ region, level, upstream }) => ({
+            faults: this.faultsOf(region),
             region, level, upstream, state: states[level], nodes: this.nodes - (level === 'attention' ? 1 : 0), silentNodes: level === 'attention' ? 1 : 0, revision: this.revision,
             lagRevisions: level === 'ok' ? 0 : level === 'silent' ? null : 512, lag: level === 'ok' ? 0.4 + Math.random() : level === 'silent' ? null : 41,
             readsPerSecond: level === 'silent' ? 0 : 900 + 700 * Math.random(), age: level === 'silent' ? 192 : 1.2,
@@ -35,10 +36,15 @@ export class Cluster {
             hub: {
                 level: this.isTroubled ? 'attention' : 'ok', age: 0.4, revision: this.revision, writesPerSecond: this.recent.at(-1)[0], leader: 'hub-0', term: 3, queuedCommands: 0,
                 members: ['hub-0', 'hub-1', 'hub-2'], missing: this.isTroubled ? ['hub-1'] : [], region: 'hub',
+                faults: this.faultsOf('hub'), heldRollouts: 0,
             },
-            regions, problems: this.isTroubled ? problems : [],
+            regions, isStale: false, problems: this.isTroubled ? problems.map(problem => ({ keyspace: null, caller: null, ...problem })) : [],
             recent: { seconds: 5, writes: this.recent.map(([writes]) => writes), worstLag: this.recent.map(([, lag]) => lag) },
         };
+    }
+
+    faultsOf(region) {
+        return problems.filter(problem => this.isTroubled && problem.region === region);
     }
 
     nodesOf(name) {
@@ -77,8 +83,12 @@ export const trend = () => ({
 });
 
 const problems = [
-    { level: 'failed', text: 'asia-0 is stopped (Diverged): the upstream has other data at revision 1204102', command: 'qs verify', region: 'asia', node: 'asia-0', help: 'troubleshooting.md#quicksilverreplicationstopped' },
-    { level: 'silent', text: 'Region brazil has not reported for 3 min. It may still serve reads.', command: 'qs status --gateway 10.4.0.4:30000', region: 'brazil', node: null, help: 'troubleshooting.md#quicksilverdisconnected' },
-    { level: 'attention', text: 'Hub member hub-1 is not reachable. The hub needs 2 of 3 members.', command: 'qs hub repair hub-1', region: 'hub', node: 'hub-1', help: 'troubleshooting.md#quicksilverhubdegraded' },
-    { level: 'attention', text: 'us-0 lags: last caught up 41 s ago, 512 revisions behind its upstream.', command: 'qs lag', region: 'us', node: 'us-0', help: 'troubleshooting.md#quicksilverlaghigh' },
+    { kind: 'ReplicationStopped', label: 'stopped', title: 'Node asia-0 has stopped replicating',
+        level: 'failed', text: 'asia-0 is stopped (Diverged): the upstream has other data at revision 1204102', command: 'qs verify', region: 'asia', node: 'asia-0', help: 'troubleshooting.md#quicksilverreplicationstopped' },
+    { kind: 'RegionSilent', label: 'no contact', title: 'No contact with region brazil',
+        level: 'silent', text: 'Region brazil has not reported for 3 min. It may still serve reads.', command: 'qs status --gateway 10.4.0.4:30000', region: 'brazil', node: null, help: 'troubleshooting.md#quicksilverdisconnected' },
+    { kind: 'MemberUnreachable', label: 'unreachable', title: 'Hub member hub-1 is unreachable',
+        level: 'attention', text: 'Hub member hub-1 is not reachable. The hub needs 2 of 3 members.', command: 'qs hub repair hub-1', region: 'hub', node: 'hub-1', help: 'troubleshooting.md#quicksilverhubdegraded' },
+    { kind: 'Lagging', label: 'lagging', title: 'Node us-0 lags behind',
+        level: 'attention', text: 'us-0 lags: last caught up 41 s ago, 512 revisions behind its upstream.', command: 'qs lag', region: 'us', node: 'us-0', help: 'troubleshooting.md#quicksilverlaghigh' },
 ];

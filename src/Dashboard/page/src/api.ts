@@ -29,6 +29,15 @@ export interface Me {
     developmentNodes: { region: string; gateway: string; http: string }[];
 }
 
+/** What is wrong with the hub, a region or one of their nodes. */
+export interface Fault {
+    level: Level;
+    /** A name of the server's `ProblemKind`. */
+    kind: string;
+    node: string | null;
+    label: string;
+}
+
 export interface HubSummary {
     level: Level;
     age: number;
@@ -39,6 +48,8 @@ export interface HubSummary {
     queuedCommands: number;
     members: string[];
     missing: string[];
+    faults: Fault[];
+    heldRollouts: number;
     region: string;
 }
 
@@ -46,6 +57,7 @@ export interface RegionSummary {
     region: string;
     level: Level;
     state: string;
+    faults: Fault[];
     upstream: string | null;
     /** That answer; the silent ones come on top. */
     nodes: number;
@@ -59,6 +71,12 @@ export interface RegionSummary {
 
 export interface Trouble {
     level: Level;
+    kind: string;
+    title: string;
+    /** Set if the problem is that of a rollout. */
+    keyspace: string | null;
+    /** Set if the problem is the end of a caller's access. */
+    caller: string | null;
     text: string;
     command: string | null;
     region: string | null;
@@ -70,6 +88,8 @@ export interface Overview {
     /** Null before anything was seen. */
     age: number | null;
     headline: string;
+    /** True if the cluster does not answer, so that this is its last known state. */
+    isStale: boolean;
     level: Level;
     hub: HubSummary | null;
     regions: RegionSummary[];

@@ -28,7 +28,7 @@ import { WatchPage } from './pages/watch';
 import { lastFlags } from './returning';
 import { go, route } from './router';
 import { plainKey, Shown } from './shown';
-import { level, lost, now, overview, silence, watchClock, watchOverview } from './state';
+import { isAwaited, level, lost, now, overview, silence, watchClock, watchOverview } from './state';
 
 const links: [string, string][] = [
     ['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['rollouts', 'Rollouts'], ['audit', 'Audit'],
@@ -71,6 +71,10 @@ function Page() {
 
     if (first === 'rights') {
         return <RightsPage />;
+    }
+
+    if ((first === 'hub' || first === 'regions') && isAwaited.value) {
+        return <main><h1>Asking the cluster …</h1></main>;
     }
 
     if (first === 'regions' && second) {

@@ -5,7 +5,7 @@ import { type Level, me, Problem } from './api';
 import { count, duration, shellWord } from './format';
 import { now, oldSeconds } from './state';
 
-const words: Record<Level, string> = { ok: 'OK', attention: 'Look at it', silent: 'Silent', failed: 'Failed', unspecified: 'Not known' };
+const words: Record<Level, string> = { ok: 'OK', attention: 'Needs attention', silent: 'Silent', failed: 'Failed', unspecified: 'Not known' };
 
 /** Each level has a form of its own beside its colour. */
 const forms: Record<Level, ComponentChildren> = {
@@ -26,11 +26,20 @@ export function Old({ seconds, since }: { seconds: number; since?: number }) {
     return age > oldSeconds ? <span class="old">{duration(age)} old</span> : null;
 }
 
-/** How far a copy is behind. An idle one was level up to 4 s ago: that is the age of the last proof, and nothing to chase. */
-export const Behind = ({ revisions, seconds }: { revisions: number | null; seconds: number | null }) =>
-    revisions === null || seconds === null ? <>not known</>
-        : revisions === 0 && seconds <= 10 ? <span class="calm">0 s</span>
-        : <>{duration(seconds)}{revisions > 0 && <small class="more"> {count(revisions)} rev.</small>}</>;
+/** The lag in seconds, or null if it is not known. The few seconds of an idle copy are only the age of its last heartbeat. */
+export function shownLag(revisions: number | null, seconds: number | null): number | null {
+    if (revisions === null || seconds === null) {
+        return null;
+    }
+
+    return revisions === 0 && seconds <= 10 ? 0 : seconds;
+}
+
+/** How far a copy is behind. */
+export function Behind({ revisions, seconds }: { revisions: number | null; seconds: number | null }) {
+    const lag = shownLag(revisions, seconds);
+    return lag === null ? <>not known</> : <>{duration(lag)}{revisions! > 0 && <small class="more"> {count(revisions!)} rev.</small>}</>;
+}
 
 /** Longer names may take more than one line. */
 const maxName = 24;

@@ -17,11 +17,20 @@ export const now = signal(Date.now());
 /** A figure this old says so: regions report every 2 s while somebody looks. */
 export const oldSeconds = 15;
 
+/** Whether figures are too old to describe the present. They were `age` seconds old when they arrived, at the time `at`. */
+export const isOutdated = (age: number, at: number): boolean => age + (now.value - at) / 1000 > oldSeconds;
+
 /** Seconds since the server has told something. */
 export const silence = computed(() => overview.value === null ? 0 : Math.max(0, now.value - heardAt.value) / 1000);
 
 /** Whether the server itself is gone. While only the cluster is, it says so in its headline. */
 export const isOld = computed(() => silence.value > oldSeconds);
+
+/** Whether the overview is only the last known state, because the server or the cluster does not answer. */
+export const isPast = computed(() => isOld.value || overview.value?.isStale === true);
+
+/** Whether the first overview is still on its way. A page that shows it above its controls waits for it. */
+export const isAwaited = computed(() => overview.value === null && lost.value === null);
 
 /** What to believe of the whole now: old news are none. */
 export const level = computed<Level>(() => overview.value === null ? 'unspecified' : isOld.value ? 'silent' : overview.value.level);

@@ -101,7 +101,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                         {preview.saved !== null && <Warnings of={preview.saved} />}
                     </section>
                     {(mayWrite || preview.saved !== null) && (
-                        <div class="form">
+                        <div class="form card">
                             <fieldset disabled={!mayWrite}>
                                 {!isSegment && (
                                     <div class="bar">
@@ -128,7 +128,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                         {hasReview(draft) && (
                             <section class="review" aria-label="Your change"><Review keyspace={keyspace} id={id} draft={draft} /></section>
                         )}
-                        {isSegment && use !== null && <section><h2>Flags</h2><UsedBy keyspace={name} use={use} /></section>}
+                        {isSegment && use !== null && <section class="card"><h2>Flags</h2><UsedBy keyspace={name} use={use} /></section>}
                         {!isSegment && <TryUser keyspace={source} id={id} draft={draft} />}
                         {!keyspace.isStaged && may('SeeCluster')
                             && <Everywhere keyspace={source} id={id} saved={draft.written?.revision ?? 0} />}
@@ -172,7 +172,7 @@ function TryUser({ keyspace, id, draft }: { keyspace: string; id: KeyId; draft: 
     }, [user, unsaved, draft.entry?.revision], user === null ? 0 : refreshSeconds);
     const [saved, changed] = tried.value ?? [];
     return (
-        <section aria-labelledby="try">
+        <section class="card" aria-labelledby="try">
             <h2 id="try">Try a user</h2>
             <UserForm prefixes={prefixesOf([key])} tryUser={setUser} />
             <Failure problem={tried.problem} />

@@ -1,12 +1,14 @@
 import { useState } from 'preact/hooks';
-import { get, me, type Nodes, type NodeStatus, post } from '../api';
+import { get, type HubSummary, me, type Nodes, type NodeStatus, post } from '../api';
 import { count, duration, rate, size } from '../format';
 import { may } from '../keyspace';
 import { useLoaded } from '../load';
-import { Command, Confirm, Fact, Failure, LevelMark, NameCell, Old } from '../parts';
+import { Badge, Stat } from '../look';
+import { Command, Confirm, Failure, NameCell, Old } from '../parts';
 import { to } from '../router';
-import { overview, silence } from '../state';
-import { Troubles } from '../troubles';
+import { isPast, overview, silence } from '../state';
+import { notKnown, stateOfHub, stateOfMember } from '../topology/states';
+import { isOfNodes, Troubles } from '../troubles';
 
 type Action = 'transfer' | 'repair' | 'remove';
 
@@ -27,37 +29,46 @@ const actions: Record<Action, { title: (node: string) => string; button: string;
 
 export function HubPage() {
     const known = overview.value;
-    const hub = known?.hub;
+    const hub = known?.hub ?? null;
+    const isCurrent = !isPast.value && hub?.level !== 'silent';
+    const state = isPast.value || known?.age == null ? notKnown : stateOfHub(hub);
     const region = hub?.region ?? 'hub';
     const { value, at, problem } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], 2);
     const [asked, setAsked] = useState<{ action: Action; node: string } | null>(null);
     const names = [...new Set([...hub?.members ?? [], ...value?.nodes.map(node => node.node) ?? [], ...value?.silent ?? []])].sort();
     return (
-        <main>
-            <header class={`headline ${hub?.level ?? ''}`}>
-                {hub && <LevelMark level={hub.level} />}
-                <div><h1>Hub<span class="state">{hub == null ? 'not heard of yet' : hub.leader === null ? 'no leader: nothing can be written' : `led by ${hub.leader}`}</span></h1></div>
-            </header>
-            <Troubles of={known?.problems.filter(trouble => trouble.region === region || trouble.region === null) ?? []} />
+        <main class={isPast.value ? 'past' : undefined}>
+            <header class="bar"><h1>Hub</h1><Badge tone={state.level}>{state.text}</Badge></header>
+            <Troubles of={known?.problems.filter(trouble => isOfNodes(trouble) && (trouble.region ?? region) === region) ?? []} />
             {hub && (
-                <dl class="facts">
-                    <Fact name="Writes">{rate(hub.writesPerSecond)}/s <Old seconds={hub.age + silence.value} /></Fact>
-                    <Fact name="Revision">{count(hub.revision)}</Fact>
-                    <Fact name="Term">{count(hub.term)}</Fact>
-                    <Fact name="Queued commands">{count(hub.queuedCommands)}</Fact>
+                <dl class="stats">
+                    <Stat name={isCurrent ? 'Leader' : 'Last known leader'}>{hub.leader ?? 'none'}</Stat>
+                    <Stat name="Writes">{rate(hub.writesPerSecond)}<small>/s</small> <Old seconds={hub.age + silence.value} /></Stat>
+                    <Stat name="Revision">{count(hub.revision)}</Stat>
+                    <Stat name="Term">{count(hub.term)}</Stat>
+                    <Stat name="Queued commands">{count(hub.queuedCommands)}</Stat>
                 </dl>
             )}
-            <h2>Members</h2>
-            {value !== null && <Old seconds={value.age} since={at} />}
-            <table>
-                <thead><tr><th>Node</th><th>State</th><th class="n more">Revision</th><th class="n more">Free disk</th><th class="n more">Up</th>{me.value?.mayWrite && may('SteerCluster') && <th><span class="unseen">Actions</span></th>}</tr></thead>
-                <tbody>
-                    {names.map(name => (
-                        <Member key={name} name={name} region={region} node={value?.nodes.find(other => other.node === name)} isMember={hub?.members.includes(name) ?? false}
-                            isMissing={(hub?.missing.includes(name) ?? false) || (value?.silent.includes(name) ?? false)} isLeader={hub?.leader === name} ask={(action, node) => setAsked({ action, node })} />
-                    ))}
-                </tbody>
-            </table>
+            <section class="card" aria-labelledby="members">
+                <h2 id="members">Members {value !== null && <Old seconds={value.age} since={at} />}</h2>
+                {value === null && problem === null ? <p class="none">Asking the hub …</p> : (
+                    <table>
+                        <thead>
+                            <tr>
+                                <th>Node</th><th>State</th><th class="n more">Revision</th><th class="n more">Free disk</th>
+                                <th class="n more">Up</th>
+                                {me.value?.mayWrite && may('SteerCluster') && <th><span class="unseen">Actions</span></th>}
+                            </tr>
+                        </thead>
+                        <tbody>
+                            {names.map(name => (
+                                <Member key={name} name={name} region={region} hub={isCurrent ? hub : null}
+                                    node={value?.nodes.find(other => other.node === name)} ask={action => setAsked({ action, node: name })} />
+                            ))}
+                        </tbody>
+                    </table>
+                )}
+            </section>
             <Failure problem={problem} />
             {asked && (
                 <Confirm title={actions[asked.action].title(asked.node)} word={asked.node} action={actions[asked.action].button} close={() => setAsked(null)}
@@ -74,27 +85,29 @@ interface MemberProps {
     name: string;
     region: string;
     node: NodeStatus | undefined;
-    isMember: boolean;
-    isMissing: boolean;
-    isLeader: boolean;
-    ask: (action: Action, node: string) => void;
+    /** Null while the state of the hub is not known. */
+    hub: HubSummary | null;
+    ask: (action: Action) => void;
 }
 
 /** Repair and removal are for members that are not well: the hub refuses both for others, unless `qs` insists. */
-function Member({ name, region, node, isMember, isMissing, isLeader, ask }: MemberProps) {
-    const level = node?.level ?? (isMissing ? 'silent' : 'unspecified');
+function Member({ name, region, node, hub, ask }: MemberProps) {
+    const { level, text } = stateOfMember(hub, name);
+    const isMember = hub?.members.includes(name) === true;
+    const isWell = isMember && node?.level === 'ok' && !hub.missing.includes(name);
+    const isUnwell = isMember && !isWell && level !== 'ok';
     return (
-        <tr class={level}>
-            <NameCell name={name} level={level} address={node && to.node(region, name)} />
-            <td>{node?.state ?? (isMissing ? 'does not answer' : 'not heard of yet')}{node && !isMember && ', no member'}</td>
+        <tr>
+            <NameCell name={name} address={node && to.node(region, name)} />
+            <td><Badge tone={level}>{text}</Badge></td>
             <td class="n more">{node ? count(node.revision) : '-'}</td>
             <td class="n more">{node?.freeBytes == null ? '-' : size(node.freeBytes)}</td>
             <td class="n more">{node ? duration(node.uptimeSeconds) : '-'}</td>
             {me.value?.mayWrite && may('SteerCluster') && (
                 <td class="actions"><div>
-                    {isMember && level === 'ok' && !isLeader && <button type="button" onClick={() => ask('transfer', name)}>Make leader</button>}
-                    {isMember && level !== 'ok' && <button type="button" onClick={() => ask('repair', name)}>Repair</button>}
-                    {isMember && level !== 'ok' && <button type="button" onClick={() => ask('remove', name)}>Remove</button>}
+                    {isWell && hub.leader !== name && <button type="button" onClick={() => ask('transfer')}>Make leader</button>}
+                    {isUnwell && <button type="button" onClick={() => ask('repair')}>Repair</button>}
+                    {isUnwell && <button type="button" onClick={() => ask('remove')}>Remove</button>}
                 </div></td>
             )}
         </tr>

@@ -4,6 +4,7 @@ import { idOfBase64 } from '../bytes';
 import { createKeyspace, deleteKeyspace } from '../data';
 import { count, duration, many, moment, size } from '../format';
 import { editableOf, homeOf, type Keyspace, listKeyspaces, may } from '../keyspace';
+import { Badge } from '../look';
 import { asProblem, Confirm, Failure } from '../parts';
 import { go, route, to } from '../router';
 import { plainKey } from '../shown';
@@ -152,8 +153,10 @@ function Cells({ of, address }: { of: Keyspace; address: string }) {
         <>
             <th scope="row" class="long">
                 <a href={address}>{of.name}</a>
-                {of.hasFlags && <> <span class="tag">flags</span></>}
-                {of.isStaged && <> <span class="tag">staged{rollout?.isHeld ? ', held' : rollout?.ring ? ', rolling out' : ''}</span></>}
+                {of.hasFlags && <> <Badge>flags</Badge></>}
+                {of.isStaged && <> <Badge>staged</Badge></>}
+                {rollout?.isHeld && <> <Badge tone="attention">held</Badge></>}
+                {!rollout?.isHeld && Boolean(rollout?.ring) && <> <Badge tone="active">rolling out</Badge></>}
             </th>
             <td class="more soft">{rightsOf(of)}</td>
             <td class="n">{contents === null ? '-' : `${contents.isExact ? '' : inexact}${count(contents.keys)}`}</td>

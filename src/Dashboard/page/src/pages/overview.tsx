@@ -1,8 +1,10 @@
-import type { HubSummary, Overview } from '../api';
+import type { Overview } from '../api';
 import { Chart } from '../chart';
 import { count, duration, rate } from '../format';
-import { Command, LevelMark, Old } from '../parts';
-import { isOld, level, lost, overview, silence } from '../state';
+import { Badge, Stat } from '../look';
+import { Command, LevelMark } from '../parts';
+import { isOld, isPast, level, lost, overview, silence } from '../state';
+import { Topology } from '../topology/picture';
 import { Troubles } from '../troubles';
 import { Regions } from './regions';
 import { Start } from './start';
@@ -13,18 +15,40 @@ export function OverviewPage() {
         return <main><h1>{lost.value === null ? 'Asking the cluster …' : 'Nothing is known yet'}</h1></main>;
     }
 
-    const hub = known.hub;
+    // The dashboard has never reached the cluster, so there is nothing to draw.
+    if (known.age === null) {
+        return <main><Headline known={known} /><Troubles of={known.problems} /></main>;
+    }
+
+    // Problems have a column of their own, and the first steps are last, so that neither moves a control when it appears.
+    const { hub, regions, problems } = known;
     return (
-        <main class={`overview ${isOld.value ? 'past' : ''}`}>
+        <main class={`overview ${isPast.value ? 'past' : ''}`}>
             <Headline known={known} />
-            <Troubles of={known.problems} />
-            <Start />
-            <div class="columns">
-                {known.regions.length > 0 || hub === null ? <Regions regions={known.regions} hub={hub?.region ?? null} /> : <NoRegions />}
+            <Figures known={known} />
+            <div class="board">
                 <aside>
-                    {hub !== null && <HubInShort hub={hub} />}
+                    <section class="card" aria-labelledby="problems">
+                        <div class="bar">
+                            <h2 id="problems">Problems</h2>
+                            {problems.length === 0 && (isPast.value ? <Badge>not known</Badge> : <Badge tone="ok">none</Badge>)}
+                        </div>
+                        <Troubles of={problems} />
+                    </section>
                     {known.recent !== null && <Recent recent={known.recent} />}
                 </aside>
+                <div>
+                    <section class="card cluster" aria-labelledby="cluster">
+                        <div class="bar">
+                            <h2 id="cluster">{isPast.value ? 'Last known state' : 'Replication'}</h2>
+                            <span class="grow" />
+                            <small>Changes flow from the hub to the regions</small>
+                        </div>
+                        <Topology hub={hub} regions={regions} />
+                    </section>
+                    {regions.length > 0 || hub === null ? <Regions regions={regions} hub={hub?.region ?? null} /> : <NoRegions />}
+                    <Start />
+                </div>
             </div>
         </main>
     );
@@ -42,24 +66,34 @@ function Headline({ known }: { known: Overview }) {
     );
 }
 
-function HubInShort({ hub }: { hub: HubSummary }) {
+const unknown = <small>not known</small>;
+
+function Figures({ known }: { known: Overview }) {
+    const hub = isPast.value || known.hub?.level === 'silent' ? null : known.hub;
+    const regions = isPast.value ? null : known.regions;
+    const healthy = regions?.filter(region => region.level === 'ok').length ?? 0;
+    const reads = regions?.filter(region => region.level !== 'silent').reduce((sum, region) => sum + region.readsPerSecond, 0);
     return (
-        <section aria-labelledby="hub">
-            <h2 id="hub"><LevelMark level={hub.level} /><a href="#/hub">Hub</a> <Old seconds={hub.age + silence.value} /></h2>
-            <dl class="figures">
-                <div><dt>Writes</dt><dd>{rate(hub.writesPerSecond)}<small>/s</small></dd></div>
-                <div><dt>Revision</dt><dd>{count(hub.revision)}</dd></div>
-                <div><dt>Leader</dt><dd>{hub.leader ?? <span class="bad">none</span>}</dd></div>
-                <div><dt>Members</dt><dd>{hub.missing.length > 0 ? <span class="bad">{hub.members.length - hub.missing.length} of {hub.members.length}</span> : hub.members.length}</dd></div>
-                {hub.queuedCommands > 0 && <div><dt>Queued</dt><dd>{count(hub.queuedCommands)}</dd></div>}
-            </dl>
-        </section>
+        <dl class="stats">
+            <Stat name="Hub members" tone={hub?.missing.length ? 'attention' : 'plain'}>
+                {hub ? <>{hub.members.length - hub.missing.length} <small>of {hub.members.length} up</small></> : unknown}
+            </Stat>
+            <Stat name="Healthy regions" tone={regions && healthy < regions.length ? 'attention' : 'plain'}>
+                {regions ? <>{count(healthy)} <small>of {count(regions.length)}</small></> : unknown}
+            </Stat>
+            <Stat name="Held rollouts" tone={hub?.heldRollouts ? 'attention' : 'plain'}>
+                {hub?.leader ? count(hub.heldRollouts) : unknown}
+            </Stat>
+            <Stat name="Writes">{hub ? <>{rate(hub.writesPerSecond)}<small>/s</small></> : unknown}</Stat>
+            <Stat name="Region reads">{reads === undefined ? unknown : <>{rate(reads)}<small>/s</small></>}</Stat>
+            <Stat name="Revision">{hub ? count(hub.revision) : unknown}</Stat>
+        </dl>
     );
 }
 
 function Recent({ recent }: { recent: NonNullable<Overview['recent']> }) {
     return (
-        <section aria-label="The last minutes">
+        <section class="card recent" aria-label="The last minutes">
             <Chart title="Writes per second" values={recent.writes} seconds={recent.seconds} show={value => `${rate(value)}/s`} />
             <Chart title="Worst lag" values={recent.worstLag} seconds={recent.seconds} show={duration} />
         </section>
@@ -67,7 +101,7 @@ function Recent({ recent }: { recent: NonNullable<Overview['recent']> }) {
 }
 
 const NoRegions = () => (
-    <section>
+    <section class="card">
         <h2>Regions</h2>
         <p>There are none yet. A region is a cluster that follows the hub and serves reads near its users. To add one, start a node with <code>Upstreams</code> set to a gateway of the hub.</p>
         <Command line="qs status" />

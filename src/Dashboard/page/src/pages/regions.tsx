@@ -6,11 +6,12 @@ import { useLoaded } from '../load';
 import { Behind, Failure, LevelMark, NameCell, Old } from '../parts';
 import { to } from '../router';
 import { byName, byTrouble, silence } from '../state';
+import { furtherFaultOf } from '../topology/states';
 import { NodeTable } from './nodes';
 
 const pageSize = 50;
 
-const kinds: [Level, string][] = [['failed', 'failed'], ['silent', 'silent'], ['attention', 'to look at'], ['ok', 'in order']];
+const kinds: [Level, string][] = [['failed', 'failed'], ['silent', 'silent'], ['attention', 'with warnings'], ['ok', 'healthy']];
 
 interface Placed {
     region: RegionSummary;
@@ -58,7 +59,7 @@ export function Regions({ regions, hub }: { regions: RegionSummary[]; hub: strin
         setOpen(next);
     };
     return (
-        <section aria-labelledby="regions">
+        <section class="card" aria-labelledby="regions">
             <div class="bar">
                 <h2 id="regions">{count(regions.length)} {regions.length === 1 ? 'region' : 'regions'}</h2>
                 {regions.length > 5 && kinds.map(([level, word]) => {
@@ -93,12 +94,15 @@ export function Regions({ regions, hub }: { regions: RegionSummary[]; hub: strin
 
 function Row({ region, depth, isOpen, toggle }: { region: RegionSummary; depth: number; isOpen: boolean; toggle: (region: string) => void }) {
     const name = region.region;
+    const fault = furtherFaultOf(region);
     return (
         <tr class={region.level}>
             <NameCell name={name} level={region.level} address={to.region(name)} depth={depth}>
                 <button type="button" class="fold" aria-expanded={isOpen} aria-label={`Nodes of ${name}`} onClick={() => toggle(name)} />
             </NameCell>
-            <td>{region.state} {region.level !== 'silent' && <Old seconds={region.age + silence.value} />}</td>
+            <td>
+                {region.state}{fault !== null && `, ${fault}`} {region.level !== 'silent' && <Old seconds={region.age + silence.value} />}
+            </td>
             <td class="n"><Behind revisions={region.lagRevisions} seconds={region.lag} /></td>
             <td class="n more">{region.level === 'silent' ? 'not known' : rate(region.readsPerSecond)}</td>
             <td class="n">{region.level === 'silent' ? 'not known' : region.silentNodes > 0 ? <span class="bad">{region.nodes} of {region.nodes + region.silentNodes}</span> : region.nodes}</td>

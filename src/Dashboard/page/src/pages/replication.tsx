@@ -35,7 +35,7 @@ export function Replication({ region, name, nodes, again }: { region: string; na
         </label>
     );
     return (
-        <section aria-label="Replication">
+        <section class="card" aria-label="Replication">
             <h2>Replication</h2>
             {one && (
                 <dl class="facts">

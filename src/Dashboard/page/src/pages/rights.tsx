@@ -42,12 +42,16 @@ export function RightsPage() {
         <main>
             <h1>Rights</h1>
             <Failure problem={problem} />
-            <p><label>Find <input type="search" value={find} onInput={event => setFind(event.currentTarget.value)} /></label></p>
+            <div class="bar">
+                <input type="search" aria-label="Find" placeholder="Principal, right or role" value={find}
+                    onInput={event => setFind(event.currentTarget.value)} />
+                <span class="grow" />
+                <Command line="qs access list" />
+            </div>
             {value !== null && (found.length === 0 ? <p class="none">No principal.</p> : <Principals of={found.slice(0, maxRows)} />)}
             {found.length > maxRows && <p>These are the first {count(maxRows)} of {count(found.length)}.</p>}
             {value !== null && value.issuers.length > 0 && <Issuers of={value.issuers} />}
-            <p>Certificates are not listed. A limited certificate has the rights of its principal, and any other has all rights.</p>
-            <p>On the command line: <Command line="qs access list" /></p>
+            <p class="soft">Certificates are not listed. A limited certificate has the rights of its principal, and any other has all rights.</p>
         </main>
     );
 }

@@ -26,7 +26,7 @@ export function RegionShards({ region, nodes }: { region: string; nodes: NodeSta
     const copies = Array.from({ length: newest.count }, (_, shard) => parts.filter(({ shards }) => shards.count === newest.count && shards.complete.includes(shard)).length);
     const absent = newest.owners.filter(owner => !nodes.some(node => node.node === owner));
     return (
-        <section aria-label="Shards">
+        <section class="card" aria-label="Shards">
             <h2>Shards</h2>
             <dl class="facts">
                 <Fact name="Layout">{layout(newest)}</Fact>
@@ -62,7 +62,7 @@ export function RegionShards({ region, nodes }: { region: string; nodes: NodeSta
 
 export function NodeShards({ shards }: { shards: Shards }) {
     return (
-        <section aria-label="Shards">
+        <section class="card" aria-label="Shards">
             <h2>Shards</h2>
             <dl class="facts">
                 <Fact name="Role">{shards.role}</Fact>
