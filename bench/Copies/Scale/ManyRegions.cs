@@ -9,6 +9,18 @@ internal static class ManyRegions
 {
     private const int Writes = 50;
 
+    /// <summary>Adds running regions to a list, whose owner disposes them even if this throws.</summary>
+    public static async Task StartAsync(List<Leaves.Leaf> regions, int count, string gateway, string directory, CancellationToken stop)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            regions.Add(new(gateway, i, Path.Combine(directory, $"region-{i}"), TimeProvider.System));
+            regions[i].Link();
+            regions[i].Start();
+            await regions[i].ReachAsync(1, stop);
+        }
+    }
+
     public static async Task RunAsync(string checkout, string directory, int count, CancellationToken stop)
     {
         await using var cluster = new ScaleCluster(checkout, directory, [], stop, hasTls: false);
@@ -22,13 +34,7 @@ internal static class ManyRegions
         List<Leaves.Leaf> regions = [];
         try
         {
-            for (var i = 0; i < count; i++)
-            {
-                regions.Add(new(cluster.Gateway, i, Path.Combine(directory, $"region-{i}"), TimeProvider.System));
-                regions[i].Link();
-                regions[i].Start();
-                await regions[i].ReachAsync(1, stop);
-            }
+            await StartAsync(regions, count, cluster.Gateway, directory, stop);
 
             Task AllHaveAsync(long revision) => Task.WhenAll(regions.Select(region => region.ReachAsync(revision, stop)));
             using var hub = Process.GetProcessById(cluster.Nodes[Hub].Pid);

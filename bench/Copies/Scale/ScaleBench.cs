@@ -13,7 +13,7 @@ internal static class ScaleBench
     };
 
     public static Command Command() =>
-        new("scale", "Measures large stores, long distances and many regions.") { s_data, Far(), Size(), Regions(), Rights() };
+        new("scale", "Measures large stores, long distances and many regions.") { s_data, Far(), Size(), Regions(), Rights(), Pages() };
 
     private static Command Far()
     {
@@ -65,6 +65,16 @@ internal static class ScaleBench
             new("rights", "Gets and puts at a region with a limited certificate, and with one that has all rights.") { earlier, pairs },
             (parsed, data, stop) => CertificateRights.RunAsync(
                 Repository.PathOf(), parsed.GetValue(earlier) ?? Repository.PathOf(), data, parsed.GetValue(pairs), stop));
+    }
+
+    private static Command Pages()
+    {
+        var earlier = new Option<string?>("--earlier") { Description = "A checkout to compare with, whose qs is built in Release." };
+        var pairs = new Option<int>("--pairs") { Description = "How often each dashboard opens each page.", DefaultValueFactory = _ => 30 };
+        return With(
+            new("dashboard", "The time to open pages with 100,000 keys and 330 regions. Needs chromium-headless-shell.") { earlier, pairs },
+            (parsed, data, stop) => new DashboardPages(
+                parsed.GetValue(earlier) ?? Repository.PathOf(), Path.Combine(data, "cluster"), parsed.GetValue(pairs), stop).RunAsync());
     }
 
     private static Command With(Command command, Func<ParseResult, string, CancellationToken, Task> run)

@@ -21,7 +21,7 @@ internal sealed class ScaleCluster : IAsyncDisposable
     /// <param name="checkout">With the node and <c>qs</c> built in Release.</param>
     public ScaleCluster(string checkout, string directory, string[] regions, CancellationToken stop, bool hasTls = true)
     {
-        (_qs, _stop) = (Path.Combine(checkout, "artifacts/bin/Quicksilver.Cli/release/qs"), stop);
+        (_qs, _stop) = (QsOf(checkout), stop);
         Nodes = LocalCluster.Create(
             new()
             {
@@ -39,6 +39,8 @@ internal sealed class ScaleCluster : IAsyncDisposable
     public Func<string, IEnumerable<string>> Under { get; init; } = static _ => [];
 
     private string? Certificate => Nodes[Hub].Certificate is null ? null : Nodes.Administrator;
+
+    public static string QsOf(string checkout) => Path.GetFullPath(Path.Combine(checkout, "artifacts/bin/Quicksilver.Cli/release/qs"));
 
     /// <summary>In seconds.</summary>
     public static async Task<double> TimeAsync(Func<Task> work)
