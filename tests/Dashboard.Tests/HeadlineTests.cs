@@ -32,8 +32,8 @@ public sealed class HeadlineTests
         var problem = Of(ProblemKind.RightsExpire);
         var region = Regions(HealthLevel.Attention)[0] with { Problems = [problem] };
 
-        Says(HealthLevel.Attention, "The rights of shop are expiring.", Hub(HealthLevel.Ok), [region], problem);
-        Says(HealthLevel.Attention, "The region needs attention.", Hub(HealthLevel.Ok), [region with { SilentNodes = 1 }], problem);
+        Says(HealthLevel.Attention, "The rights of shop are expiring.", Hub(HealthLevel.Ok), [region], problem, problem);
+        Says(HealthLevel.Attention, "The region needs attention.", Hub(HealthLevel.Ok), [region with { SilentNodes = 1 }], problem, problem);
     }
 
     [Fact]

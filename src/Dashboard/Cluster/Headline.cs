@@ -27,6 +27,7 @@ internal static class Headline
             null => "The hub does not answer: writes fail. Regions still serve reads.",
             { Level: HealthLevel.Silent } => "Nothing has been heard of the hub for a while. Regions still serve reads.",
             { Level: HealthLevel.Failed } => "The hub takes no writes. Regions still serve reads.",
+            _ when overview.Problems is [var only] && ProblemWords.Of(only) is { } words => $"{words.Title}.",
             _ when bad > 0 => bad == regions.Length && bad == 1 ? "The region needs attention." : $"{bad} of {regions.Length} regions need{(bad == 1 ? "s" : "")} attention.",
             _ when level > HealthLevel.Ok => Summarize(overview.Problems),
             _ when behind > 0 => behind == 1 ? "1 region is a few seconds behind." : $"{behind} regions are a few seconds behind.",

@@ -23,7 +23,7 @@ internal sealed record ProblemWords(string Label, string Title)
             ProblemKind.MemberStarting => new("starting", $"Hub member {node} is starting"),
             ProblemKind.NotAMember => new("not a member", $"Node {node} is not a member of the hub"),
             ProblemKind.MemberNotJoined => new("a member has not joined", $"Node {subject} has not joined the hub"),
-            ProblemKind.RolloutHeld => new("held", $"The rollout of {subject} is held"),
+            ProblemKind.RolloutHeld => new("held", $"The rollout of keyspace {subject} is held"),
             ProblemKind.RolloutUndecided => new("needs a decision", $"The rollout of {subject} needs a decision"),
             ProblemKind.StagedCopies => new("staged keyspace", "A staged keyspace is not set up completely"),
             ProblemKind.CertificateOfCallerExpires => new("certificate expires", $"The certificate of {subject} is expiring"),

@@ -43,11 +43,11 @@ public sealed class OverviewPageTests(Browser browser, SharedCluster shared)
 
         await QsAsync("put shop.next banner broken");
         await QsAsync("rollout abort shop");
-        await page.SeeAsync("The rollout of shop is held.");
+        await page.SeeAsync("The rollout of keyspace shop is held.");
         await SeeMarkedAsync(page, "");
         Assert.DoesNotContain("qs rollout", await page.TextAsync(), StringComparison.Ordinal);
         await page.CheckLayoutsAsync("overview-hold");
-        await page.ClickAsync("The rollout of shop is held");
+        await page.ClickAsync("The rollout of keyspace shop is held");
         await page.SeeAsync("banner");
         await QsAsync("rollout discard shop");
         await page.ClickAsync("Overview");

@@ -32,7 +32,7 @@ export function Chart({ title, values, seconds, show }: { title: string; values:
             scales: { x: { time: false, range: (_, min) => [Math.max(-spanSeconds, Math.min(min ?? 0, -60)), 0] }, y: { range: (_, __, max) => [0, Math.max(max, 0.001) * 1.1] } },
             series: [{}, { stroke: () => colour('--accent'), fill: () => colour('--wash'), width: 1.5, points: { show: false } }],
             axes: [
-                { ...axis, size: 20, grid: { show: false }, values: (_, splits) => splits.map(split => split === 0 ? 'now' : `${Math.round(-split / 60)} min`), incrs: [60, 120, 300, 600, 1800] },
+                { ...axis, size: 20, space: 80, grid: { show: false }, values: (_, splits) => splits.map(split => split === 0 ? 'now' : `${Math.round(-split / 60)} min ago`), incrs: [60, 120, 300, 600, 1800] },
                 { ...axis, size: 50, space: 25, incrs: steps, grid: { stroke: () => colour('--line'), width: 1 }, values: (_, splits) => splits.map(split => format.current(split)) },
             ],
             hooks: {
@@ -60,7 +60,7 @@ export function Chart({ title, values, seconds, show }: { title: string; values:
     const summary = known.length === 0 ? 'no values yet' : `now ${last === null ? 'not known' : show(last)}, at most ${show(Math.max(...known))}`;
     return (
         <figure>
-            <figcaption>{title} <span ref={reading} class="reading" /></figcaption>
+            <figcaption>{title}{known.length < 2 && ' (no data yet)'} <span ref={reading} class="reading" /></figcaption>
             <div ref={place} role="img" aria-label={`${title}: ${summary}`} />
         </figure>
     );

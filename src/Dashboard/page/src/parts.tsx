@@ -11,7 +11,7 @@ const words: Record<Level, string> = { ok: 'OK', attention: 'Needs attention', s
 const forms: Record<Level, ComponentChildren> = {
     ok: <><circle cx="8" cy="8" r="7" /><path class="mark" d="M4.7 8.3l2.3 2.3 4.3-4.8" /></>,
     attention: <><path d="M8 1.2l7.2 13.3H.8z" /><path class="mark" d="M8 6v4M8 11.9v.8" /></>,
-    silent: <><circle class="hollow" cx="8" cy="8" r="6.2" /><path class="line" d="M6 6.4a2 2 0 1 1 2.9 1.8c-.6.3-.9.6-.9 1.2M8 11.3v.7" /></>,
+    silent: <><circle class="hollow" cx="8" cy="8" r="6.2" /><path class="line" d="M3.8 12.2l8.4-8.4" /></>,
     failed: <><path d="M4.9.8h6.2l4.1 4.1v6.2l-4.1 4.1H4.9L.8 11.1V4.9z" /><path class="mark" d="M5.4 5.4l5.2 5.2M10.6 5.4l-5.2 5.2" /></>,
     unspecified: <circle class="hollow" cx="8" cy="8" r="6.2" />,
 };

@@ -1,9 +1,9 @@
 import type { Overview } from '../api';
 import { Chart } from '../chart';
-import { count, duration, rate } from '../format';
+import { count, duration, many, rate } from '../format';
 import { Badge, Stat } from '../look';
 import { Command, LevelMark } from '../parts';
-import { isOld, isPast, level, lost, overview, silence } from '../state';
+import { byTrouble, isOld, isPast, level, lost, overview, silence } from '../state';
 import { Topology } from '../topology/picture';
 import { Troubles } from '../troubles';
 import { Regions } from './regions';
@@ -42,7 +42,9 @@ export function OverviewPage() {
                         <div class="bar">
                             <h2 id="cluster">{isPast.value ? 'Last known state' : 'Replication'}</h2>
                             <span class="grow" />
-                            <small>Changes flow from the hub to the regions</small>
+                            {hub?.heldRollouts
+                                ? <Badge tone="attention">changes of {many(hub.heldRollouts, 'keyspace')} held</Badge>
+                                : <small>Changes flow along the arrows</small>}
                         </div>
                         <Topology hub={hub} regions={regions} />
                     </section>
@@ -78,7 +80,7 @@ function Figures({ known }: { known: Overview }) {
             <Stat name="Hub members" tone={hub?.missing.length ? 'attention' : 'plain'}>
                 {hub ? <>{hub.members.length - hub.missing.length} <small>of {hub.members.length} up</small></> : unknown}
             </Stat>
-            <Stat name="Healthy regions" tone={regions && healthy < regions.length ? 'attention' : 'plain'}>
+            <Stat name="Healthy regions" tone={regions?.toSorted(byTrouble)[0]?.level ?? 'plain'}>
                 {regions ? <>{count(healthy)} <small>of {count(regions.length)}</small></> : unknown}
             </Stat>
             <Stat name="Held rollouts" tone={hub?.heldRollouts ? 'attention' : 'plain'}>
@@ -95,7 +97,7 @@ function Recent({ recent }: { recent: NonNullable<Overview['recent']> }) {
     return (
         <section class="card recent" aria-label="The last minutes">
             <Chart title="Writes per second" values={recent.writes} seconds={recent.seconds} show={value => `${rate(value)}/s`} />
-            <Chart title="Worst lag" values={recent.worstLag} seconds={recent.seconds} show={duration} />
+            <Chart title="Worst lag that a region reports" values={recent.worstLag} seconds={recent.seconds} show={duration} />
         </section>
     );
 }
