@@ -26,7 +26,7 @@ internal static class ApplyCommands
     public static Command Apply(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var verb = new Verb(
-            "apply", Needs.Write, "Makes keys what files say, in one transaction. Stops at keys that were changed by hand",
+            "apply", Needs.Write, "Updates keys to match files, in one transaction. Stops at keys that were changed by hand",
             "qs apply flags flags/ --owner shop-repo --note v1.4", "qs apply shop appsettings.json --format appsettings --into prod/");
         var read = AddOptions(verb);
         var id = new Option<string?>("--plan") { Description = "Only if the plan still has this id", HelpName = "ID" };
@@ -40,7 +40,7 @@ internal static class ApplyCommands
         var path = new Argument<string>("path") { Description = "A file with many keys, or a directory with one file per key" };
         var format = new Option<string?>("--format")
         {
-            Description = "Of a file: ndjson, one record per line, by default; or the kind of document",
+            Description = "Format of the file. Default: ndjson, one record per line",
         };
         format.AcceptOnlyFromAmong([.. Enum.GetNames<ImportFormat>().Select(name => name.ToLowerInvariant()).Except(["csv", "list"])]);
         var into = new Option<string?>("--into") { Description = "Put this prefix before each key; keys outside of it stay as they are" };

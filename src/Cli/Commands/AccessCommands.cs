@@ -49,13 +49,13 @@ internal static class AccessCommands
         private readonly Option<bool> _operate = new("--operate") { Description = "See the state of nodes, and the names of all keyspaces" };
         private readonly Option<int?> _maxCalls = new("--max-calls")
         {
-            Description = "Most requests and watches at a time at each node. Default: 1,024 requests and 8,192 watches",
+            Description = "Limit of concurrent requests and watches at each node. Default: 1,024 requests and 8,192 watches",
             Validators = { Checks.AtLeast(1) },
         };
-        private readonly Option<int?> _maxWrites = new("--max-writes") { Description = "Most writes a second at each node. Default: no limit", Validators = { Checks.AtLeast(1) } };
+        private readonly Option<int?> _maxWrites = new("--max-writes") { Description = "Limit of writes per second at each node. Default: no limit", Validators = { Checks.AtLeast(1) } };
         private readonly Option<string?> _fresh = new("--fresh")
         {
-            Description = "A region that has not heard from the hub for longer refuses to answer: 10m or 12h. Default: no limit", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION",
+            Description = "Reject requests in a region without contact to the hub for this long: 10m or 12h. Default: no limit", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION",
         };
 
         private readonly Option<bool> _access = new("--access") { Description = "Read and change access rights" };
@@ -175,7 +175,7 @@ internal static class AccessCommands
     {
         var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
         var verb = new Verb(
-            "set", Needs.ChangeAccess, "Replaces the rights of an application or person. They count at once",
+            "set", Needs.ChangeAccess, "Replaces the rights of an application or person, with immediate effect",
             "qs access set checkout --read flags") { principal, roles, expires };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);

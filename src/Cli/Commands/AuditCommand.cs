@@ -17,8 +17,8 @@ internal static class AuditCommand
         var keyspace = new Argument<string?>("keyspace") { Description = "Name of the keyspace. Default: all", Arity = ArgumentArity.ZeroOrOne };
         var prefix = new Option<string>("--prefix") { Description = "Only keys with this prefix", DefaultValueFactory = _ => "" };
         var principal = new Option<string?>("--principal") { Description = "Only changes by this application or person" };
-        var since = Moment.Option("--since", "Only changes from then on");
-        var until = Moment.Option("--until", "Only changes up to then");
+        var since = Moment.Option("--since", "Only changes since this point");
+        var until = Moment.Option("--until", "Only changes up to this point");
         return add(
             new Verb(
                 "audit", Needs.Read, "Prints who changed what, and when",

@@ -26,7 +26,7 @@ internal static class DashboardCommand
             Description = "Serve plain HTTP on any address of --listen, as in a container. Only for a cluster without certificates",
         };
         var users = new Option<string?>("--users") { Description = "File with a line 'NAME KEY' for each person who can sign in. Default: whoever has the address", HelpName = "FILE" };
-        var name = new Option<string?>("--name") { Description = "Of the cluster, on every page. Default: that of the sign-in or in the certificate", HelpName = "TEXT" };
+        var name = new Option<string?>("--name") { Description = "Name of the cluster, shown on every page. Default: the name in the sign-in or certificate", HelpName = "TEXT" };
         var signIn = new SignInOptions();
         return add(
             new Verb(
@@ -81,15 +81,15 @@ internal static class DashboardCommand
     {
         public Option<string?> Issuer { get; } = Text("--issuer", "NAME", "People sign in at this issuer, and have their own rights");
 
-        public Option<string?> ClientId { get; } = Text("--client-id", "ID", "Of the dashboard at that issuer");
+        public Option<string?> ClientId { get; } = Text("--client-id", "ID", "Client ID of the dashboard at that issuer");
 
         public Option<string?> ClientSecret { get; } =
-            Text("--client-secret-file", "FILE", "With the secret of that client. Default: none");
+            Text("--client-secret-file", "FILE", "File with the secret of that client. Default: none");
 
         public Option<string[]> Scopes { get; } =
-            new("--scope") { Description = "To ask for beside openid and profile", HelpName = "SCOPE" };
+            new("--scope") { Description = "Scope to request in addition to openid and profile", HelpName = "SCOPE" };
 
-        public Option<string?> Address { get; } = Text("--address", "URL", "Of the dashboard for browsers, if it is behind a proxy");
+        public Option<string?> Address { get; } = Text("--address", "URL", "Address of the dashboard for browsers, if it is behind a proxy");
 
         public Option<string?> Contact { get; } = Text("--contact", "TEXT", "Whom a person without access is told to ask");
 

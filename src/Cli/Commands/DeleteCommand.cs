@@ -18,7 +18,7 @@ internal static class DeleteCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         var prefix = new Option<string?>("--prefix") { Description = "Instead of a key: all keys with this prefix, at one revision; at most 100,000" };
-        var yes = new Option<bool>("--yes") { Description = "Confirm; without it --prefix only counts" };
+        var yes = new Option<bool>("--yes") { Description = "Confirm; without it, --prefix only counts the keys" };
         var keyBase64 = ValueCommands.KeyIsBase64();
         var ifRevision = ValueCommands.IfRevision();
         var overrideGuard = ValueCommands.OverrideGuard();

@@ -68,7 +68,7 @@ internal static class FlagCommands
             Description = $"ATTRIBUTE OPERATOR VALUE; repeat it, and all must hold. The operators are {SegmentOptions.Operators}. 'not' before one negates it",
             HelpName = "CONSTRAINT", Required = true,
         };
-        var anyCase = new Option<bool>("--ignore-case") { Description = "Compare text in any case" };
+        var anyCase = new Option<bool>("--ignore-case") { Description = "Ignore case when comparing text" };
         var orMissing = new Option<bool>("--or-missing") { Description = "A caller who lacks an attribute meets its negated constraints" };
         var verb = new Verb(
             "segment", Needs.Write, "Defines a segment: the callers whose attributes meet all constraints",
@@ -238,7 +238,7 @@ internal static class FlagCommands
         var segments = Repeated("--segment", "A segment");
         var by = By("all percentages of the flag");
         var exclude = new Option<bool>("--exclude") { Description = "The flag is off for them, whatever else targets them" };
-        var remove = new Option<bool>("--remove") { Description = "They are neither targeted nor excluded any more" };
+        var remove = new Option<bool>("--remove") { Description = "Stop targeting or excluding them" };
         var verb = new Verb(
             "target", Needs.Write, "Turns a flag on or off for users, groups and segments",
             "qs flag target flags checkout --user ada --group staff", "qs flag target flags checkout --segment pro --percent 30")
@@ -265,7 +265,7 @@ internal static class FlagCommands
         var place = new Place();
         var from = new Option<string?>("--from") { Description = "The start, such as 2027-01-04T09:00+01:00", HelpName = "TIME" };
         var until = new Option<string?>("--until") { Description = "The end", HelpName = "TIME" };
-        var remove = new Option<bool>("--remove") { Description = "The flag has no time limit any more" };
+        var remove = new Option<bool>("--remove") { Description = "Remove the time window" };
         var verb = new Verb(
             "schedule", Needs.Write, "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
         {
@@ -325,9 +325,9 @@ internal static class FlagCommands
         };
         var attributes = new Option<string[]>("--attribute")
         {
-            Description = "Of the caller; repeat it for more. Write a list as 'roles=[admin,editor]'", HelpName = "NAME=VALUE",
+            Description = "An attribute of the caller; repeat it for more. Write a list as 'roles=[admin,editor]'", HelpName = "NAME=VALUE",
         };
-        var verb = new Verb("eval", Needs.Read, "Prints what a flag is for a user", "qs flag eval flags checkout --user ada --group staff")
+        var verb = new Verb("eval", Needs.Read, "Evaluates a flag for a user", "qs flag eval flags checkout --user ada --group staff")
         {
             place.Keyspace, place.Flag, user, groups, attributes, prefixes,
         };

@@ -29,7 +29,7 @@ internal static class GuardCommands
         var deletes = new Option<string[]>("--deletes") { Description = "Refuse to delete more keys at once: a number, or a share such as 5%; repeat it for both", HelpName = "N|N%" };
         var isJson = new Option<bool>("--valid-json") { Description = "Refuse values that are not JSON" };
         var schema = new Option<string?>("--schema") { Description = "Refuse values that do not match this JSON schema", HelpName = "FILE" };
-        var yes = new Option<bool>("--yes") { Description = "Confirm; without it only the keys are shown that break the guards" };
+        var yes = new Option<bool>("--yes") { Description = "Confirm; without it, the command only lists the keys that violate the guards" };
         return add(
             new Verb(
                 "set", Needs.Write, "Replaces the guards of a keyspace", "qs guard set flags --not-empty --deletes 100 --yes",

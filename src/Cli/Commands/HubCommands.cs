@@ -120,7 +120,7 @@ internal static class HubCommands
         var wait = WaitOption("Seconds to wait until the node has joined again", 300);
         return add(
             new Verb(
-                "repair", Needs.Steer, "Rebuilds a member that lost its data: it copies them from another member",
+                "repair", Needs.Steer, "Rebuilds a member that lost its data, from a snapshot of another member",
                 "qs hub repair hub-2") { name, force, wait },
             async (parsed, run) =>
             {
@@ -139,7 +139,7 @@ internal static class HubCommands
     private static Command Transfer(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var to = new Option<string?>("--to") { Description = "The new leader; any other member by default" };
-        var wait = WaitOption("Seconds to wait until it leads", 30);
+        var wait = WaitOption("Seconds to wait for the new leader", 30);
         return add(
             new Verb(
                 "transfer", Needs.Steer, "Transfers leadership and waits until the new leader is elected",

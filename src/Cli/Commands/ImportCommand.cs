@@ -32,8 +32,8 @@ internal static class ImportCommand
             HelpName = "N|N%",
         };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
-        var from = new Option<long>("--from") { Description = "Resume an import at this line or record, as the interrupted one has said", HelpName = "NUMBER" };
-        var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, above all from afar" };
+        var from = new Option<long>("--from") { Description = "Resume an interrupted import at the line or record that it printed", HelpName = "NUMBER" };
+        var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, especially far from the hub" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show the keys that would change, and write nothing" };
         var table = new CsvOptions();
         var overrideGuard = ValueCommands.OverrideGuard();

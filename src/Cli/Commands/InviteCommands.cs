@@ -20,7 +20,7 @@ internal static class InviteCommands
         var region = new Option<string?>("--region") { Description = "Invites the machines of this region", HelpName = "NAME" };
         var expires = new Option<string?>("--expires")
         {
-            Description = "How long the token admits. Default: 1d for a region, and 1h, which is also the limit, for the hub",
+            Description = "How long the token is valid. Default: 1d for a region, and 1h, which is also the limit, for the hub",
             HelpName = "DURATION",
         };
         var uses = new Option<int?>("--uses") { Description = "Admits at most this many machines of the region", HelpName = "COUNT" };
@@ -29,10 +29,10 @@ internal static class InviteCommands
             Description = "Admits one machine under the name of this replica, and then revokes the old machine", HelpName = "NODE",
         };
         uses.Validators.Add(Checks.AtLeast(1));
-        var id = new Argument<string>("id") { Description = "As qs invite list shows it, or the token" };
+        var id = new Argument<string>("id") { Description = "ID from qs invite list, or the token itself" };
         var list = new Verb("list", Needs.ReadAccess, "Lists the tokens, and the machines that they have admitted", "qs invite list");
         var withdraw = new Verb(
-            "withdraw", Needs.ChangeAccess, "Ends a token. Machines that have joined with it go on",
+            "withdraw", Needs.ChangeAccess, "Cancels a token. Machines that have joined with it keep their access",
             "qs invite withdraw 3f9a0c5e71d2b846") { id };
         var invite = new Verb(
             "invite", Needs.ChangeAccess, "Prints the command with which a new machine joins the cluster",

@@ -14,7 +14,7 @@ internal static class KeyspaceCommands
         var name = new Argument<string>("name") { Description = "Name of the keyspace: a-z, 0-9, '.', '_', '-'; at most 63 characters" };
         var shards = new Option<int>("--shards") { Description = "Reserved; has no effect yet (1 to 1,024)", DefaultValueFactory = _ => 1 };
         var newShards = new Option<int?>("--shards") { Description = shards.Description };
-        var skip = new Option<bool>("--skip-unchanged") { Description = "Writes that change nothing take no revision" };
+        var skip = new Option<bool>("--skip-unchanged") { Description = "Do not create a revision for a write that changes nothing" };
 
         keyspace.Subcommands.Add(add(
             new Verb(
@@ -28,7 +28,7 @@ internal static class KeyspaceCommands
                 $"keyspace {parsed.GetRequiredValue(name)} exists already")));
         keyspace.Subcommands.Add(add(
             new Verb(
-                "update", Needs.Write, "Changes the settings of a keyspace; what is not given stays",
+                "update", Needs.Write, "Changes the given settings of a keyspace, and keeps the others",
                 "qs keyspace update flags --skip-unchanged false") { name, newShards, skip },
             async (parsed, run) => run.Report(
                 await run.Client.Catalog.UpdateAsync(parsed.GetRequiredValue(name), await ChangedAsync(parsed, run, parsed.GetRequiredValue(name), newShards, skip), run.Cancellation),
@@ -46,7 +46,7 @@ internal static class KeyspaceCommands
         var into = new Option<string?>("--into") { Description = "The keyspace that gets the keys; by default one of the same name" };
         keyspace.Subcommands.Add(add(
             new Verb(
-                "undelete", Needs.Write, "Brings back a keyspace that was deleted within the retention; overwrites no key",
+                "undelete", Needs.Write, "Restores a deleted keyspace from the change log; overwrites no key",
                 "qs keyspace undelete flags") { name, into },
             (parsed, run) => UndeleteAsync(run, parsed.GetRequiredValue(name), parsed.GetValue(into))));
         keyspace.Subcommands.Add(add(new Verb(

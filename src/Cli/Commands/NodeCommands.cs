@@ -14,7 +14,7 @@ internal static class NodeCommands
         var name = new Argument<string>("node") { Description = "The node of a region that is gone, for example eu-1" };
         var retire = add(
             new Verb(
-                "retire", Needs.Change, "Stops reporting a node that is gone for good as missing. It is expected again if it is started",
+                "retire", Needs.Change, "Stops reporting a permanently removed node as missing, until it is started again",
                 "qs node retire eu-1") { name },
             async (parsed, run) =>
             {

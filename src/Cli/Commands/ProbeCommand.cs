@@ -31,7 +31,7 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
     {
         var keyspace = new Argument<string>("keyspace") { Description = "The keyspace, as the probed program names it" };
         var command = new Argument<string[]>("command") { Description = "Exit code 0 means healthy", Arity = ArgumentArity.OneOrMore };
-        var name = new Option<string?>("--name") { Description = "Of the instance. Default: probe@MACHINE" };
+        var name = new Option<string?>("--name") { Description = "Name of the instance. Default: probe@MACHINE" };
         var every = TimeOptions.Seconds("--every", "Interval: seconds, or 500ms", 10, 0.05, 15);
         var url = new Option<string?>("--url") { Description = "HTTP port of the program's node. Default with --credentials: --gateway" };
         var prefix = new Option<string?>("--prefix") { Description = "A prefix that the credentials may read, if not all keys" };

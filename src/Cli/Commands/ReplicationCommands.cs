@@ -15,7 +15,7 @@ internal static class ReplicationCommands
     {
         var node = new Option<string?>("--node") { Description = "One node of a region", HelpName = "NODE" };
         var region = new Option<string?>("--region") { Description = "All nodes of a region", HelpName = "REGION" };
-        var duration = new Option<string?>("--for") { Description = "When it ends by itself: 1s to 4h. Default: 10m", HelpName = "DURATION" };
+        var duration = new Option<string?>("--for") { Description = "How long the pause or pin lasts: 1s to 4h. Default: 10m", HelpName = "DURATION" };
         duration.Validators.Add(TimeOptions.CheckDuration);
         var source = new Argument<string?>("source") { Description = "The candidate to pin to, as HOST:PORT", Arity = ArgumentArity.ZeroOrOne };
         var auto = new Option<bool>("--auto") { Description = "End the pin: the node selects its upstream again" };

@@ -78,7 +78,7 @@ internal static class RolloutCommands
         var keyspace = ValueCommands.KeyspaceArgument();
         var inParts = new Option<bool>("--in-parts") { Description = "Start a change that is held because it exceeds one transaction" };
         var verb = new Verb(
-            "next", Needs.Write, "Lets the ring that has the change pass without its bake", "qs rollout next routes") { keyspace, inParts };
+            "next", Needs.Write, "Lets the current ring pass without waiting for its bake time", "qs rollout next routes") { keyspace, inParts };
         return add(verb, async (parsed, run) =>
         {
             var name = parsed.GetRequiredValue(keyspace);

@@ -18,11 +18,11 @@ internal static class ScanCommand
         var end = new Option<string>("--end") { Description = "Only keys before this one", DefaultValueFactory = _ => "" };
         var limit = new Option<long?>("--limit") { Description = "Maximum number of rows", Validators = { Checks.AtLeast(1) } };
         var pageSize = new Option<int>("--page-size") { Description = "Rows per request, 1 to 10,000", DefaultValueFactory = _ => 1_000 };
-        var keysOnly = new Option<bool>("--keys-only") { Description = "Without the values, which are not sent" };
+        var keysOnly = new Option<bool>("--keys-only") { Description = "List only the keys, without fetching their values" };
         var metadata = new Option<bool>("--metadata") { Description = "Include metadata" };
         var reverse = new Option<bool>("--reverse") { Description = "Reverse key order" };
         var consistency = ValueCommands.ConsistencyOption();
-        var at = Moment.Option("--at", "As the keyspace was then");
+        var at = Moment.Option("--at", "List the rows at an earlier time");
         return add(
             new Verb(
                 "scan", Needs.Read, "Lists rows in key order", "qs scan flags --prefix shop/", "qs scan flags --at 12h",

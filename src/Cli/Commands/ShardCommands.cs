@@ -16,7 +16,7 @@ internal static class ShardCommands
     {
         var region = new Argument<string>("region") { Description = "The region, for example eu" };
         var nodes = new Argument<string[]>("nodes") { Description = "Nodes of the region", Arity = ArgumentArity.OneOrMore };
-        var old = new Argument<string>("old") { Description = "The owner that goes; it may be dead" };
+        var old = new Argument<string>("old") { Description = "The owner to replace; it need not be running" };
         var replacement = new Argument<string>("new") { Description = "The running node that takes its shards" };
         var owners = new Option<string>("--owners") { Description = "The nodes that keep values, separated by commas. All others are edges", HelpName = "NODES", Required = true };
         var copies = new Option<int>("--copies") { Description = "Owners of each shard", DefaultValueFactory = _ => 2 };

@@ -32,7 +32,7 @@ internal static class ValueCommands
         Description = "Operation id, to retry an earlier write safely",
     };
 
-    internal static Option<bool> OverrideGuard() => new("--override-guard") { Description = "Do what a guard of the keyspace refuses" };
+    internal static Option<bool> OverrideGuard() => new("--override-guard") { Description = "Write even if a guard of the keyspace rejects the change" };
 
     public static Command Put(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -46,7 +46,7 @@ internal static class ValueCommands
         var timeToLive = new Option<string?>("--ttl") { Description = "Time to live, after which the key is deleted: 500ms, 90s, 15m, 12h or 30d", Validators = { TimeOptions.CheckDuration } };
         var ifRevision = IfRevision();
         var ifAbsent = new Option<bool>("--if-absent") { Description = "Only if the key does not exist" };
-        var skipUnchanged = new Option<bool>("--skip-unchanged") { Description = "Take no revision if the key has this value already" };
+        var skipUnchanged = new Option<bool>("--skip-unchanged") { Description = "Do not create a revision if the key already has this value" };
         var overrideGuard = OverrideGuard();
         var operationId = OperationIdOption();
         var now = WriteTarget.NowOption();

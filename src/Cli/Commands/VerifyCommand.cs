@@ -11,7 +11,7 @@ internal static class VerifyCommand
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var reachable = new Option<bool>("--reachable") { Description = "Do not fail for regions that run, and cannot be reached from here" };
+        var reachable = new Option<bool>("--reachable") { Description = "Do not fail if a running region cannot be reached from here" };
         return add(
             new Verb(
                 "verify", Needs.See, "Compares the data of all nodes that can be reached, at one revision, while writes continue", "qs verify")

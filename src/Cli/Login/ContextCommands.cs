@@ -10,7 +10,7 @@ internal static class ContextCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var name = new Argument<string>("name") { Description = "As qs context list shows it" };
+        var name = new Argument<string>("name") { Description = "Name of the sign-in, from qs context list" };
         var list = new Verb("list", Needs.Local, "Lists your sign-ins. A star marks the one that commands use", "qs context list");
         var use = new Verb("use", Needs.Local, "Chooses the sign-in that commands use", "qs context use staging") { name };
         return new("context", "Switches between the clusters that you have signed in to")

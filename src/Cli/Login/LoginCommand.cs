@@ -27,7 +27,7 @@ internal sealed class LoginCommand(CommonOptions common)
 
     private readonly Option<int?> _port = new("--port")
     {
-        Description = "Of the redirect URI. Default: as the node says, else any", Validators = { Checks.Between(1, 65_535) },
+        Description = "Port of the redirect URI. Default: the one that the node names, else any", Validators = { Checks.Between(1, 65_535) },
     };
 
     private readonly LoginOptions _settings = new();

@@ -11,11 +11,11 @@ internal sealed class LoginOptions
         "--public-secret", "TEXT", "The secret of a desktop client, which Google demands. Nodes tell a stored one to every caller");
 
     public Option<string?> Redirect { get; } = IssuerCommands.Text(
-        "--redirect-uri", "URI", $"Of qs login, as registered. Without a port, any free one is used. Default: {BrowserFlow.DefaultRedirect}");
+        "--redirect-uri", "URI", $"Registered redirect URI of qs login. Without a port, any free one is used. Default: {BrowserFlow.DefaultRedirect}");
 
     public Option<string[]> Scopes { get; } = new("--scope")
     {
-        Description = "Of qs login; repeat it for more. Default: those of profile, email, groups and offline_access that the issuer offers",
+        Description = "Scope for qs login; repeat it for more. Default: those of profile, email, groups and offline_access that the issuer offers",
     };
 
     /// <summary>Throws <see cref="FormatException"/>.</summary>

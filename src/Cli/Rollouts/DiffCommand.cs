@@ -15,7 +15,7 @@ internal static class DiffCommand
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var keysOnly = new Option<bool>("--keys-only") { Description = "Leave the values out" };
-        var verb = new Verb("diff", Needs.Read, "Shows what is written and has not reached all rings", "qs rollout diff routes")
+        var verb = new Verb("diff", Needs.Read, "Shows the changes that have not reached all rings", "qs rollout diff routes")
         {
             keyspace, keysOnly,
         };

@@ -12,7 +12,7 @@ internal static class RolloutReports
 {
     public static Command Status(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var keyspace = new Argument<string?>("keyspace") { Description = "By default all that are staged", Arity = ArgumentArity.ZeroOrOne };
+        var keyspace = new Argument<string?>("keyspace") { Description = "Name of the keyspace. Default: all staged keyspaces", Arity = ArgumentArity.ZeroOrOne };
         return add(new Verb(
             "status", Needs.Read, "Shows which rings have the change", "qs rollout status routes") { keyspace }, async (parsed, run) =>
         {
@@ -44,10 +44,10 @@ internal static class RolloutReports
         var keyspace = ValueCommands.KeyspaceArgument();
         var revision = new Option<long?>("--revision")
         {
-            Description = "Of your write. Fails also if it was discarded before this command started", HelpName = "N",
+            Description = "Revision of your write. The command then also fails if that write was discarded earlier", HelpName = "N",
         };
         var verb = new Verb(
-            "wait", Needs.Read, "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes")
+            "wait", Needs.Read, "Waits until all writes so far have passed all rings; fails if the rollout is held", "qs rollout wait routes")
         {
             keyspace, revision,
         };

@@ -34,7 +34,7 @@ internal static class SetCommand
             Validators = { Checks.Between(0, RolloutNames.MaxRings) },
         };
         var ringBakes = ListOption("--ring-bake", "RING=TIME", "The bake time of one ring, such as 1=30m");
-        var freeze = new Option<bool>("--freeze") { Description = "Let no change but a push enter a further ring; --freeze false ends that" };
+        var freeze = new Option<bool>("--freeze") { Description = "Stop all changes except pushes from entering another ring; --freeze false ends that" };
         var strict = new Option<bool>("--strict")
         {
             Description = "Take a change back if successful answers collapse, and wait for a person at other signs of harm; "

@@ -14,8 +14,8 @@ internal sealed class ExplainCommand(string token, TokenClaims claims, AccessPol
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var file = new Argument<string>("file") { Description = "With the token of an outside issuer" };
-        var region = new Option<string?>("--region") { Description = "Of the node that gets the token. Default: any", HelpName = "REGION" };
+        var file = new Argument<string>("file") { Description = "File with the token of an outside issuer" };
+        var region = new Option<string?>("--region") { Description = "Region of the node that gets the token. Default: any", HelpName = "REGION" };
         var verb = new Verb(
             "explain", Needs.ReadAccess.WithOtherServers, "Shows whom a token stands for, or which claim or rule fails",
             "qs access explain token")

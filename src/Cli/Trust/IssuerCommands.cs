@@ -22,21 +22,21 @@ internal static class IssuerCommands
 
     private static Argument<string> UrlArgument() => new("url") { Description = "Exactly as in the claim 'iss' of its tokens" };
 
-    private static Option<string?> KeysOption() => Text("--keys-url", "URL", "Of its keys. Default: as its discovery document says");
+    private static Option<string?> KeysOption() => Text("--keys-url", "URL", "URL of the issuer's keys. Default: from its discovery document");
 
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (name, url) = (NameArgument(), UrlArgument());
         var audiences = new Option<string[]>("--audience")
         {
-            Description = "Of the tokens; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT", Required = true,
+            Description = "Audience of the tokens; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT", Required = true,
         };
-        var regions = Text("--regions", "REGIONS", "Whose nodes accept them, such as 'eu-*,hub'. Default: all");
+        var regions = Text("--regions", "REGIONS", "Regions whose nodes accept the tokens, such as 'eu-*,hub'. Default: all");
         var keys = KeysOption();
         var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: those of the system");
-        var claim = Text("--name-claim", "CLAIM", "That names the user in the audit. Default: sub");
+        var claim = Text("--name-claim", "CLAIM", "Claim that names the user in the audit. Default: sub");
         var login = new LoginOptions();
-        var noDevice = new Option<bool>("--no-device-flow") { Description = "The issuer blocks it, so qs login always uses the browser flow" };
+        var noDevice = new Option<bool>("--no-device-flow") { Description = "Make qs login always use the browser, for an issuer that blocks the device flow" };
         var verb = new Verb(
             "add", Needs.ChangeAccess.WithOtherServers, "Adds an issuer, or replaces its options. Its tokens need a trust rule",
             "qs access issuer add github https://token.actions.githubusercontent.com --audience quicksilver")

@@ -90,7 +90,7 @@ internal static class TrustCommands
             .Select(line => key.Span.StartsWith("issuer/"u8) && line.StartsWith("ca ", StringComparison.Ordinal) ? "ca ..." : line);
 
     private static Option<string> IssuerOption() =>
-        new("--issuer") { Description = "As named in qs access issuer add", HelpName = "NAME", Required = true };
+        new("--issuer") { Description = "Name of the issuer, as given to qs access issuer add", HelpName = "NAME", Required = true };
 
     private static Option<string[]> ClaimOption() => new("--claim")
     {
