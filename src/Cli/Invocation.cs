@@ -163,6 +163,14 @@ internal sealed class Invocation : IAsyncDisposable
         });
     }
 
+    /// <summary>Chooses the wording of a text for standard output.</summary>
+    /// <param name="plain">For a person at a terminal. It may change in any release.</param>
+    /// <param name="released">For a pipe or a file. Invariant: it never changes, because scripts read it.</param>
+    public string ForOutput(string plain, string released) => Around.OutputIsSeen ? plain : released;
+
+    /// <summary>As <see cref="ForOutput"/>, for standard error, which is redirected separately.</summary>
+    public string ForErrors(string plain, string released) => Around.ErrorsAreSeen ? plain : released;
+
     public void WriteLine(string text) => Write(Encoding.UTF8.GetBytes(text + "\n"));
 
     public void WriteJson(Action<Utf8JsonWriter> write)

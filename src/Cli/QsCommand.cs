@@ -333,7 +333,9 @@ public static class QsCommand
         // The advice of the exception is for programs.
         var takesId = parsed.CommandResult.Command.Options.Any(static option => option.Name == ValueCommands.OperationIdName);
         var advice = takesId ? $"Run the same command again with {ValueCommands.OperationIdName} {id}."
-            : invocation.Resumption ?? "Look what is there, then run the command again.";
+            : invocation.Resumption ?? invocation.ForErrors(
+                plain: "Check whether the change was made before you run the command again.",
+                released: "Look what is there, then run the command again.");
         Complain(invocation, message.Replace(CommitRetryPolicy.AskAgainWith(id), advice, StringComparison.Ordinal));
         if (takesId && code == ExitCodes.Unknown)
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Quicksilver.Cli;
+using Quicksilver.Cli.Streams;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Cluster.Tests;
@@ -112,7 +113,9 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
         {
             using var output = new MemoryStream();
             await using var errors = new StringWriter();
-            var answer = await QsCommand.RunAsync(args, output, errors);
+
+            // A page shows what a person sees at a terminal.
+            var answer = await QsCommand.RunAsync(args, new Surroundings(output, errors) { Width = 200 });
             return (answer, Encoding.UTF8.GetString(output.ToArray()), errors.ToString());
         }
 

@@ -1,4 +1,5 @@
 using Quicksilver.Cli.Commands;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -210,7 +211,9 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
         if (await PlanGuards.CheckAsync(run, keyspace, plan, request.OverridesGuard) is [_, ..] violations)
         {
-            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : "If it is meant, add --override-guard.";
+            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : run.ForErrors(
+                plain: "If you intend this change, add --override-guard.",
+                released: "If it is meant, add --override-guard.");
             return new(ExitCodes.Guarded, "refused", violations, advice);
         }
 
@@ -234,8 +237,12 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return ExitCodes.Ok;
         }
 
-        printer.PrintOutcome("conditionFailed", "rejected", writer.Revision);
-        var done = writer.CommittedKeys > 0 ? $"{writer.CommittedKeys} keys were applied, the rest was not" : "Nothing was changed";
+        var end = run.ForOutput(plain: writer.CommittedKeys > 0 ? "partly applied" : "rejected", released: "rejected");
+        printer.PrintOutcome("conditionFailed", end, writer.Revision);
+        var partial = run.ForErrors(
+            plain: $"Only {English.Count(writer.CommittedKeys, "key was", "keys were")} applied",
+            released: $"{writer.CommittedKeys} keys were applied, the rest was not");
+        var done = writer.CommittedKeys > 0 ? partial : "Nothing was changed";
         await run.Errors.WriteLineAsync(NamedFlag.Shown($"qs: '{changed}' was written while the command ran. {done}. Run it again."));
         return ExitCodes.ConditionFailed;
     }

@@ -1,4 +1,5 @@
 using Quicksilver.Cli.Import;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -19,7 +20,9 @@ internal static class PlanGuards
         var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
         if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
         {
-            violations.Add($"the guard 'deletes' rejects the deletion of {deletes} keys.");
+            violations.Add(run.ForErrors(
+                plain: $"the guard 'deletes' rejects the deletion of {English.Count(deletes, "key")}.",
+                released: $"the guard 'deletes' rejects the deletion of {deletes} keys."));
         }
         else if (verdict == GuardVerdict.Uncounted)
         {

@@ -4,6 +4,7 @@ using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Differences;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -45,7 +46,9 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
         if (!run.Json)
         {
             var some = string.Concat(counts.Where(count => count.Keys > 0).Select(count => $"{count.Keys} {count.Name}, "));
-            run.WriteLine($"plan {plan.Id}: {some}{plan.Unchanged} unchanged; {text}");
+            run.WriteLine(run.ForOutput(
+                plain: $"Plan {plan.Id}: {DescribeCounts()}. {English.Sentence(text)}",
+                released: $"plan {plan.Id}: {some}{plan.Unchanged} unchanged; {text}"));
             return;
         }
 
@@ -57,6 +60,22 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
             counts.ForEach(count => json.WriteNumber(count.Name, count.Keys));
             json.WriteNumber("unchanged", plan.Unchanged);
         });
+    }
+
+    private string DescribeCounts()
+    {
+        (int Keys, string What)[] groups =
+        [
+            (plan.Count(ApplyAction.Create), "to create"),
+            (plan.Count(ApplyAction.Update), "to update"),
+            (plan.Count(ApplyAction.Delete), "to delete"),
+            (plan.Count(ApplyAction.Mark), "to mark as applied"),
+            (plan.Count(ApplyAction.Drift), "with drift"),
+            (plan.Count(ApplyAction.Conflict), "of another owner"),
+            (plan.Unchanged, "unchanged"),
+        ];
+        var parts = groups.Where(group => group.Keys > 0).Select(group => $"{English.Count(group.Keys, "key")} {group.What}");
+        return string.Join(", ", parts.DefaultIfEmpty("no keys"));
     }
 
     private static string NameOf(ApplyAction action) => action.ToString().ToLowerInvariant();

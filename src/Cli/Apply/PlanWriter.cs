@@ -1,3 +1,4 @@
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -32,11 +33,11 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
             }
             catch (QuicksilverException e) when (CommittedKeys > 0)
             {
-                throw StoppedBy(e);
+                throw StoppedBy(run, e);
             }
             catch (OperationCanceledException e) when (CommittedKeys > 0)
             {
-                throw StoppedBy(e.InnerException as QuicksilverException ?? new(QuicksilverErrorCode.Unavailable, "It was interrupted."));
+                throw StoppedBy(run, e.InnerException as QuicksilverException ?? new(QuicksilverErrorCode.Unavailable, "It was interrupted."));
             }
 
             if (result.Status == CommitStatus.ConditionFailed)
@@ -84,9 +85,12 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
     private byte[] MarkOf(byte[] value, bool isRenamed) =>
         new ApplyMark(plan.Claim.Owner, ApplyMark.HashOf(value)) { Input = plan.Claim.Input, IsRenamed = isRenamed }.ToMetadata(note);
 
-    private QuicksilverException StoppedBy(QuicksilverException e) => new(
+    private QuicksilverException StoppedBy(Invocation run, QuicksilverException e) => new(
         e.Code,
-        $"It stopped after {CommittedKeys} keys, at revision {Revision}. Plan and apply again for the rest. "
+        run.ForErrors(
+            plain: $"The command stopped after {English.Count(CommittedKeys, "key")}, at revision {Revision}. "
+                + "Plan and apply again for the rest. ",
+            released: $"It stopped after {CommittedKeys} keys, at revision {Revision}. Plan and apply again for the rest. ")
             + e.Message.Replace("Nothing was changed", "Nothing more was changed", StringComparison.Ordinal),
         e.Outcome == WriteOutcome.Unknown ? WriteOutcome.Unknown : WriteOutcome.Committed, e)
     {

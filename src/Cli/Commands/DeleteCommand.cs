@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -88,7 +89,13 @@ internal static class DeleteCommand
 
         await run.Errors.WriteLineAsync(count > Limits.MaxPrefixRows
             ? $"qs: more than {Limits.MaxPrefixRows} keys start with '{prefix}': too many to delete at once. Nothing was deleted. Delete longer prefixes, one after the other."
-            : $"qs: {Math.Max(count, pushed.Count)} keys start with '{prefix}'. Nothing was deleted: say --yes to delete them.");
+            : run.ForErrors(
+                plain: DescribePreview(Math.Max(count, pushed.Count), prefix),
+                released: $"qs: {Math.Max(count, pushed.Count)} keys start with '{prefix}'. Nothing was deleted: say --yes to delete them."));
         return ExitCodes.Usage;
     }
+
+    private static string DescribePreview(int keys, Key prefix) => keys == 0
+        ? $"qs: No key starts with '{prefix}', so there is nothing to delete."
+        : $"qs: This would delete {English.Count(keys, "key")} with the prefix '{prefix}'. Nothing was changed. To confirm, add --yes.";
 }

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Cli.Wording;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -50,7 +51,9 @@ internal static class ExportCommand
                 }
                 else
                 {
-                    run.WriteLine($"exported {count} records to {path}");
+                    run.WriteLine(run.ForOutput(
+                        plain: $"Exported {English.Count(count, "key")} to {path}",
+                        released: $"exported {count} records to {path}"));
                 }
 
                 return ExitCodes.Ok;

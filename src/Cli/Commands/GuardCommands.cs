@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -107,7 +108,16 @@ internal static class GuardCommands
             }
         }
 
-        await run.Errors.WriteLineAsync($"qs: {(isThere ? "" : $"keyspace '{name}' does not exist yet. ")}{broken} of {all} values break these guards. Nothing was changed: say --yes to set them. Values that are there stay.");
+        var finding = (isThere, broken) switch
+        {
+            (false, _) => $"Keyspace '{name}' does not exist yet.",
+            (_, 0) => $"Checked {English.Count(all, "stored value")}, and found no violation of these guards.",
+            _ => $"Checked {English.Count(all, "stored value")}: {English.Count(broken, "violates", "violate")} these guards. "
+                + "Guards apply only to new writes.",
+        };
+        await run.Errors.WriteLineAsync(run.ForErrors(
+            plain: $"qs: {finding}{Environment.NewLine}qs: Nothing was changed. To set the guards, add --yes.",
+            released: $"qs: {(isThere ? "" : $"keyspace '{name}' does not exist yet. ")}{broken} of {all} values break these guards. Nothing was changed: say --yes to set them. Values that are there stay."));
         return ExitCodes.Usage;
     }
 

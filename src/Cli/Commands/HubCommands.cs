@@ -151,10 +151,14 @@ internal static class HubCommands
                 var transfer = await administrator.TransferAsync(node, TimeSpan.FromSeconds(parsed.GetValue(wait)), run.Cancellation);
                 if (transfer.Problem is { } problem)
                 {
-                    return await RefuseAsync(run, $"{problem} '{transfer.Leader}' leads.");
+                    return await RefuseAsync(run, run.ForErrors(
+                        plain: $"{problem} The leader is {transfer.Leader}.",
+                        released: $"{problem} '{transfer.Leader}' leads."));
                 }
 
-                Say(run, transfer.Leader, "leads", $"{transfer.Leader} leads.");
+                Say(run, transfer.Leader, "leads", run.ForOutput(
+                    plain: $"{transfer.Leader} is the leader.",
+                    released: $"{transfer.Leader} leads."));
                 return ExitCodes.Ok;
             });
     }
@@ -204,7 +208,9 @@ internal static class HubCommands
             }
             else
             {
-                run.WriteLine(answer.Problem ?? "the hub's time is right");
+                run.WriteLine(answer.Problem ?? run.ForOutput(
+                    plain: "The hub's time needs no correction.",
+                    released: "the hub's time is right"));
             }
 
             return ExitCodes.Ok;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -70,8 +71,12 @@ internal static class KeyspaceCommands
         }
         else
         {
+            var kept = result.ExistingKeys > 0 ? $" Left {English.Count(result.ExistingKeys, "existing key")} unchanged." : "";
             var existing = result.ExistingKeys > 0 ? $"; {result.ExistingKeys} others exist and were not changed" : "";
-            run.WriteLine($"{result.Keys} keys are back in keyspace {into ?? name}, as before revision {result.DeletedAt}{existing}");
+            run.WriteLine(run.ForOutput(
+                plain: $"Restored {English.Count(result.Keys, "key")} to keyspace '{into ?? name}' "
+                    + $"from before the deletion at revision {result.DeletedAt}.{kept}",
+                released: $"{result.Keys} keys are back in keyspace {into ?? name}, as before revision {result.DeletedAt}{existing}"));
         }
 
         return ExitCodes.Ok;

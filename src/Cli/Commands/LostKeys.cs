@@ -1,3 +1,4 @@
+using Quicksilver.Cli.Wording;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -20,7 +21,9 @@ internal static class LostKeys
 
         if (keys.Count > MostNamed)
         {
-            await run.Errors.WriteLineAsync($"qs: {more} {keys.Count - MostNamed} more keys.");
+            await run.Errors.WriteLineAsync(run.ForErrors(
+                plain: $"qs: The same applies to {English.Count(keys.Count - MostNamed, "more key")}.",
+                released: $"qs: {more} {keys.Count - MostNamed} more keys."));
         }
 
         foreach (var prefix in prefixes)

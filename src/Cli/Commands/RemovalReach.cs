@@ -1,3 +1,4 @@
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -16,7 +17,10 @@ internal static class RemovalReach
         if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status, which takes --operate.");
+                run.ForErrors(
+                    plain: "qs: A disconnected node applies this change when it reconnects. "
+                        + "To find such nodes, run 'qs status'. That needs the right --operate.",
+                    released: "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status, which takes --operate."));
             return;
         }
 
@@ -69,7 +73,10 @@ internal static class RemovalReach
 
         if (warnings.Count > NodeReach.MaxNamed)
         {
-            run.Warn($"{warnings.Count - NodeReach.MaxNamed} more nodes or regions may still accept it. See qs status.");
+            run.Warn(run.ForErrors(
+                plain: $"{English.Count(warnings.Count - NodeReach.MaxNamed, "more node or region", "more nodes or regions")} "
+                    + "may still accept what was removed. See 'qs status'.",
+                released: $"{warnings.Count - NodeReach.MaxNamed} more nodes or regions may still accept it. See qs status."));
         }
     }
 }

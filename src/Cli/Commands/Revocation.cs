@@ -42,7 +42,9 @@ internal static class Revocation
 
         foreach (var grant in AccessGrant.Intersect([.. taken.Grants], remaining))
         {
-            run.Warn($"'{name}' still has '{grant.Line}' by another of its rights or by a role. See qs access list.");
+            run.Warn(run.ForErrors(
+                plain: $"'{name}' still has the right '{grant.Line}', because another right or a role includes it. See 'qs access list'.",
+                released: $"'{name}' still has '{grant.Line}' by another of its rights or by a role. See qs access list."));
         }
 
         return await Removal.ReportAccessAsync(run, done, $"changed {name}");

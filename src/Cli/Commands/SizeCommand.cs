@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -49,7 +50,9 @@ internal static class SizeCommand
         if (!run.Json)
         {
             var about = size.IsExact ? "" : "about ";
-            run.WriteLine($"{name}\t{about}{size.Keys} keys\t{about}{size.Bytes} bytes");
+            run.WriteLine(run.ForOutput(
+                plain: $"{name}\t{about}{English.Count(size.Keys, "key")}\t{about}{English.Count(size.Bytes, "byte")}",
+                released: $"{name}\t{about}{size.Keys} keys\t{about}{size.Bytes} bytes"));
             return;
         }
 

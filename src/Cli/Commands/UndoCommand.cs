@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -107,9 +108,11 @@ internal static class UndoCommand
     {
         await WarnAsync(run, plan);
         var put = plan.Steps.Count(step => step.Version is not null);
-        await run.Errors.WriteLineAsync(plan.Steps.Count == 0
-            ? $"qs: nothing to undo: no key has changed since revision {plan.To}."
-            : $"qs: {put} keys would be set as at revision {plan.To}, {plan.Steps.Count - put} deleted. Nothing was changed: say --yes --if-unchanged-since {plan.Seen} to do it.");
+        await run.Errors.WriteLineAsync(run.ForErrors(
+            plain: UndoSummary.OfPreview(plan),
+            released: plan.Steps.Count == 0
+                ? $"qs: nothing to undo: no key has changed since revision {plan.To}."
+                : $"qs: {put} keys would be set as at revision {plan.To}, {plan.Steps.Count - put} deleted. Nothing was changed: say --yes --if-unchanged-since {plan.Seen} to do it."));
         return plan.Steps.Count == 0 ? ExitCodes.Ok : ExitCodes.Usage;
     }
 
@@ -133,7 +136,9 @@ internal static class UndoCommand
         }
         else if (result.Keys > 0)
         {
-            run.WriteLine($"{result.Keys} keys are as at revision {plan.To}, since revision {result.Revision}{(result.Transactions > 1 ? $", in {result.Transactions} transactions" : "")}");
+            run.WriteLine(run.ForOutput(
+                plain: await UndoSummary.OfResultAsync(run, target.Keyspace, plan, result),
+                released: $"{result.Keys} keys are as at revision {plan.To}, since revision {result.Revision}{(result.Transactions > 1 ? $", in {result.Transactions} transactions" : "")}"));
         }
         else if (result.Status == CommitStatus.Unchanged)
         {
@@ -163,6 +168,13 @@ internal static class UndoCommand
 
     /// <summary>Says what does not come back; false where all does.</summary>
     private static Task<bool> WarnAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
-        run, plan.Lost, key => $"'{key}' stays as it is: what it was before revision {plan.RetainedFrom} is no longer retained.", "so do",
-        plan.LostPrefixes, prefix => $"all keys with '{prefix}' were deleted. Those that were last changed before revision {plan.RetainedFrom} do not come back.");
+        run, plan.Lost,
+        key => run.ForErrors(
+            plain: $"'{key}' cannot be restored: its history before revision {plan.RetainedFrom} is no longer retained.",
+            released: $"'{key}' stays as it is: what it was before revision {plan.RetainedFrom} is no longer retained."),
+        "so do", plan.LostPrefixes,
+        prefix => run.ForErrors(
+            plain: $"All keys with the prefix '{prefix}' were deleted. "
+                + $"Those that were last changed before revision {plan.RetainedFrom} cannot be restored.",
+            released: $"all keys with '{prefix}' were deleted. Those that were last changed before revision {plan.RetainedFrom} do not come back."));
 }

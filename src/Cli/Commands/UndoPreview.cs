@@ -2,6 +2,7 @@ using System.Text.Json;
 using Quicksilver.Cli.Differences;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Rollouts;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -27,6 +28,11 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
                 if (!run.Json)
                 {
                     var difference = await DescribeAsync(values);
+                    if (step.Version is not null && values.After is null)
+                    {
+                        difference += run.ForErrors(plain: "\n  (the earlier value has expired, and cannot be restored)", released: "");
+                    }
+
                     await run.Errors.WriteLineAsync($"qs: '{NamedFlag.Shown(step.Key.ToString())}' would change:{difference}");
                 }
             }
@@ -39,7 +45,9 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
 
         if (steps.Count > MaxKeys)
         {
-            await run.Errors.WriteLineAsync($"qs: only the first {MaxKeys} keys have their values. To see others, use a longer prefix.");
+            await run.Errors.WriteLineAsync(run.ForErrors(
+                plain: $"qs: Values are shown only for the first {English.Count(MaxKeys, "key")}. To see others, use a longer prefix.",
+                released: $"qs: only the first {MaxKeys} keys have their values. To see others, use a longer prefix."));
         }
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 
@@ -56,9 +57,11 @@ internal static class VerifyCommand
             string[] absent = [.. result.Unreachable.Select(silent => silent.Address), .. result.Unrouted.Select(node => node.Node.Value)];
             var leftOut = absent.Length == 0 ? "" : $"; left out: {string.Join(", ", absent)}";
             var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
-            run.WriteLine(result.IsEqual
-                ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
-                : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result));
+            run.WriteLine(run.ForOutput(
+                plain: VerifySummary.Of(result, absent),
+                released: result.IsEqual
+                    ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
+                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result)));
         }
 
         var isComplete = result.Unreachable.Count == 0 && (skipsUnrouted || result.Unrouted.Count == 0);
@@ -86,9 +89,11 @@ internal static class VerifyCommand
         }
         else
         {
-            run.WriteLine(region.Lacking == 0
-                ? $"region {region.Region}: each of {region.Shards} shards has {region.Wanted} complete {(region.Wanted == 1 ? "copy" : "copies")}"
-                : $"region {region.Region}: {region.Lacking} of {region.Shards} shards have fewer complete copies than {region.Wanted}; the fewest is {region.Fewest}");
+            run.WriteLine(run.ForOutput(
+                plain: VerifySummary.Of(region),
+                released: region.Lacking == 0
+                    ? $"region {region.Region}: each of {region.Shards} shards has {region.Wanted} complete {(region.Wanted == 1 ? "copy" : "copies")}"
+                    : $"region {region.Region}: {region.Lacking} of {region.Shards} shards have fewer complete copies than {region.Wanted}; the fewest is {region.Fewest}"));
         }
     }
 
@@ -114,6 +119,7 @@ internal static class VerifyCommand
         }
         else
         {
+            verdict = run.ForOutput(plain: node.Problem is null ? verdict : "unverified", released: verdict);
             run.WriteLine($"{node.Node,-10} {verdict,-11} chain {node.Chain}  state {node.State}  rows {node.Rows}{(node.Problem is null ? "" : "  " + node.Problem)}");
         }
     }

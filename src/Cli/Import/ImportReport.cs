@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 
 namespace Quicksilver.Cli.Import;
@@ -20,6 +21,9 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     public long Expired { get; set; }
 
     public long Outside { get; set; }
+
+    private ImportSummary Summary =>
+        new(plan, _tally, importer.IsAtomic) { Invalid = complaints.Count, Expired = Expired, Outside = Outside };
 
     public void AddLeftOut(ReadRecord read)
     {
@@ -55,8 +59,11 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     {
         if (_otherKind > 0)
         {
-            var (kind, format) = plan.Format == ImportFormat.KvSet ? ("feature flags", "kvsetflags") : ("settings", "kvset");
-            run.Errors.WriteLine($"qs: the file also has {_otherKind} {kind}. Import them into another keyspace with --format {format}");
+            var (kind, format) = plan.Format == ImportFormat.KvSet ? ("feature flag", "kvsetflags") : ("setting", "kvset");
+            run.Errors.WriteLine(run.ForErrors(
+                plain: $"qs: The file also has {English.Count(_otherKind, kind)}, "
+                    + $"which you can import into another keyspace with --format {format}",
+                released: $"qs: the file also has {_otherKind} {kind}s. Import them into another keyspace with --format {format}"));
         }
         else if (plan.Format is null && complaints.Count > 0 && plan.IsNamed("env"))
         {
@@ -71,13 +78,15 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     private void PrintPreview()
     {
         var next = plan.IsDryRun ? "." : ": say --yes to do it.";
-        run.Errors.WriteLine($"qs: {_tally.Put} keys would be set, {_tally[RowOutcome.Deleted]} deleted, "
-            + $"{_tally[RowOutcome.Unchanged]} are as in the file. Nothing was changed{next}");
+        run.Errors.WriteLine(run.ForErrors(
+            plain: Summary.OfPreview(isRefused: ForeseenRefusal is not null),
+            released: $"qs: {_tally.Put} keys would be set, {_tally[RowOutcome.Deleted]} deleted, "
+                + $"{_tally[RowOutcome.Unchanged]} are as in the file. Nothing was changed{next}"));
         if (plan.IsDryRun && run.Json)
         {
             run.WriteJson(json => WriteCounts(json, isFinished: true));
         }
-        else if (_tally.Written > 0)
+        else if (_tally.Written > 0 && !run.Around.ErrorsAreSeen)
         {
             run.Errors.WriteLine($"qs: that is {DescribeDifferences()}.");
         }
@@ -88,7 +97,9 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         if (ResumeAt is { } first)
         {
             run.Resumption = $"Run the command again with --from {first}.";
-            run.Errors.WriteLine($"qs: the import is complete before {plan.Unit} {first}. To resume it, add --from {first}");
+            run.Errors.WriteLine(run.ForErrors(
+                plain: $"qs: The import has processed everything before {plan.Unit} {first}. To resume it, add --from {first}",
+                released: $"qs: the import is complete before {plan.Unit} {first}. To resume it, add --from {first}"));
         }
 
         if (run.Json)
@@ -97,9 +108,11 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
             return;
         }
 
-        run.WriteLine($"imported {_tally.Put} records, {_tally[RowOutcome.Unchanged]} unchanged, {Some(_tally[RowOutcome.Deleted], "deleted")}"
-            + $"{Some(Expired, "expired")}{Some(Outside, "outside of the prefix")}{Some(_tally.Unknown, "with an unknown outcome")}"
-            + $"{complaints.Count} bad lines left out");
+        run.WriteLine(run.ForOutput(
+            plain: Summary.OfResult(isFinished),
+            released: $"imported {_tally.Put} records, {_tally[RowOutcome.Unchanged]} unchanged, {Some(_tally[RowOutcome.Deleted], "deleted")}"
+                + $"{Some(Expired, "expired")}{Some(Outside, "outside of the prefix")}{Some(_tally.Unknown, "with an unknown outcome")}"
+                + $"{complaints.Count} bad lines left out"));
         if (isFinished && _tally[RowOutcome.Uncompared] == 0 && (plan.DeletesMissing ? _tally.Written : _tally[RowOutcome.Changed]) > 0)
         {
             PrintDifferences();
@@ -111,13 +124,19 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     /// <summary>Scripts rely on the one line that the other formats print.</summary>
     private void PrintDifferences()
     {
+        if (run.Around.OutputIsSeen)
+        {
+            // The summary has these counts.
+            return;
+        }
+
         if (plan.IsTable)
         {
             run.WriteLine(DescribeDifferences());
         }
         else if (run.Around.ErrorsAreSeen)
         {
-            run.Errors.WriteLine($"qs: that is {DescribeDifferences()}.");
+            run.Errors.WriteLine($"qs: {Summary.OfResult(isFinished: true)}");
         }
     }
 

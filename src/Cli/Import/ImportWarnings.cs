@@ -1,3 +1,5 @@
+using Quicksilver.Cli.Wording;
+
 namespace Quicksilver.Cli.Import;
 
 /// <summary>How an imported record differs from what the readers of its file made of it.</summary>
@@ -39,7 +41,9 @@ internal sealed class ImportWarnings(Invocation run, string unit)
 
         if (_more > 0)
         {
-            run.Errors.WriteLine(FormattableString.Invariant($"qs: {_more} more warnings are not shown."));
+            run.Errors.WriteLine(run.ForErrors(
+                plain: $"qs: {English.Count(_more, "more warning is", "more warnings are")} not shown.",
+                released: FormattableString.Invariant($"qs: {_more} more warnings are not shown.")));
         }
     }
 }

@@ -93,7 +93,9 @@ internal static class RolloutReports
                         var result = RolloutResult.OfFinished(state);
                         var done = state.Finished >= written
                             ? $"all rings of {name} have the change"
-                            : $"all rings of {name} are as {RolloutNames.Next(name)}";
+                            : run.ForOutput(
+                                plain: $"All rings of {name} match {RolloutNames.Next(name)}.",
+                                released: $"all rings of {name} are as {RolloutNames.Next(name)}");
                         Write(run, name, state, done, result);
                         if (result.Doubts.Count > 0)
                         {
@@ -207,7 +209,8 @@ internal static class RolloutReports
         }
         else if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
         {
-            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : "let the ring pass without that";
+            var skip = run.ForOutput(plain: "let the ring pass without waiting", released: "let the ring pass without that");
+            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : skip;
             run.WriteLine($"To {purpose}, run 'qs rollout next {name}'.");
         }
 

@@ -11,6 +11,9 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// <summary>Columns of the terminal that the output goes to; null where it goes into a file or a pipe.</summary>
     public int? Width { get; init; }
 
+    /// <summary>Whether standard output goes to a terminal.</summary>
+    public bool OutputIsSeen => Width is not null;
+
     /// <summary>Whether messages go to a terminal: only then there is a progress display.</summary>
     public bool ErrorsAreSeen { get; init; }
 

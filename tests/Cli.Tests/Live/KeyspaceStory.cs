@@ -30,9 +30,11 @@ public abstract class KeyspaceStory(LiveNode node) : IAsyncLifetime
         return _directory.Sub(file);
     }
 
+    protected string[] WordsOf(string line) => [.. line.Split(' ').Select(word => word.Replace("KS", Name).Replace("~", _directory.Path))];
+
     protected async Task<QsRun> QsAsync(string line, int code = 0)
     {
-        var run = await node.QsAsync([.. line.Split(' ').Select(word => word.Replace("KS", Name).Replace("~", _directory.Path))]);
+        var run = await node.QsAsync(WordsOf(line));
         Assert.True(run.Code == code, $"{line}: exit code {run.Code}: {run.Output}{run.Errors}");
         return run;
     }

@@ -1,0 +1,78 @@
+using Quicksilver.Cli.Import;
+using Quicksilver.Client;
+using static Quicksilver.Cli.Wording.English;
+
+namespace Quicksilver.Cli.Wording;
+
+/// <summary>The counts of <c>qs import</c> at a terminal. It counts records, because a file can have several for one key.</summary>
+internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isAtomic)
+{
+    public long Invalid { get; init; }
+
+    public long Expired { get; init; }
+
+    public long Outside { get; init; }
+
+    private long Deleted => tally[RowOutcome.Deleted];
+
+    public string OfPreview(bool isRefused)
+    {
+        if (isRefused)
+        {
+            var puts = tally.Put > 0 ? $"This would import {DescribePuts()}. " : "";
+            return $"qs: {puts}The deletion of {Count(Deleted, "key")} would be rejected.{DescribeUnwritten()}{Environment.NewLine}"
+                + "qs: Nothing was changed.";
+        }
+
+        if (tally.Written == 0)
+        {
+            return $"qs: This would change nothing.{DescribeUnwritten()}";
+        }
+
+        var changes = ListNonZero((tally.Put, $"import {DescribePuts()}"), (Deleted, $"delete {Count(Deleted, "key")}"));
+        var advice = plan.IsDryRun ? "" : " To confirm, add --yes.";
+        return $"qs: This would {changes}{DescribeTransactions()}.{DescribeUnwritten()}{Environment.NewLine}"
+            + $"qs: Nothing was changed.{advice}";
+    }
+
+    public string OfResult(bool isFinished)
+    {
+        // A deletion in the output of 'qs watch' can be that of a whole prefix.
+        var deletions = plan.DeletesMissing ? $"deleted {Count(Deleted, "key")}" : $"applied {Count(Deleted, "deletion")}";
+        var changes = ListNonZero((tally.Put, $"imported {DescribePuts()}"), (Deleted, deletions));
+        if (isFinished)
+        {
+            return (tally.Written > 0 ? Sentence(changes + DescribeTransactions()) : "Nothing was changed.") + DescribeUnwritten();
+        }
+
+        var done = tally.Written > 0 ? $" It {changes}." : "";
+        var unknown = tally.Unknown > 0 ? $" The outcome of {Count(tally.Unknown, "change")} is unknown." : "";
+        return $"The import did not finish.{done}{unknown}{DescribeUnwritten()}";
+    }
+
+    private string DescribePuts()
+    {
+        var (added, changed) = (tally[RowOutcome.Added], tally[RowOutcome.Changed]);
+        return tally[RowOutcome.Uncompared] > 0
+            ? Count(tally.Put, "record")
+            : $"{Count(tally.Put, "record")} ({Count(added, "new", "new")}, {Count(changed, "changed", "changed")})";
+    }
+
+    private string DescribeTransactions() => (plan.DeletesMissing, isAtomic) switch
+    {
+        (false, _) => "",
+        (true, true) => ", in one transaction",
+        (true, false) => ", in several transactions",
+    };
+
+    private string DescribeUnwritten()
+    {
+        var unchanged = tally[RowOutcome.Unchanged];
+        var skipped = ListNonZero(
+            (Invalid, $"{Count(Invalid, plan.Unit)} that cannot be imported"),
+            (Expired, Count(Expired, "expired record")),
+            (Outside, $"{Count(Outside, "record")} outside the prefix"));
+        return (unchanged > 0 ? $" {Count(unchanged, "record was", "records were")} already up to date." : "")
+            + (skipped.Length > 0 ? $" Skipped {skipped}." : "");
+    }
+}
