@@ -37,7 +37,9 @@ internal sealed class FlagRoutes(ClusterClients clients, FlagCache cache, TimePr
 
     /// <param name="Result">Null without a user, and for a key outside the user's prefixes.</param>
     /// <param name="View">Null for a flag that writers have deleted, and that a ring still has.</param>
-    private sealed record ListedFlag(ReadOnlyMemory<byte> Key, long Revision, FlagView? View, TriedResult? Result, ServedFlag[] Rings);
+    /// <param name="Mark">The metadata, if <c>qs apply</c> wrote the flag.</param>
+    private sealed record ListedFlag(
+        ReadOnlyMemory<byte> Key, long Revision, FlagView? View, TriedResult? Result, ServedFlag[] Rings, byte[]? Mark = null);
 
     /// <param name="Value">A version from the history of the flag.</param>
     private sealed record DescribeRequest(string Name, byte[] Value, ViewerZone? Zone = null);
@@ -94,7 +96,8 @@ internal sealed class FlagRoutes(ClusterClients clients, FlagCache cache, TimePr
             var result = request.User is { } user && NameFor(user, key) is { Length: > 0 } name
                 ? await user.EvaluateAsync((stored with { Name = name }).Read(), query, time).ConfigureAwait(false)
                 : null;
-            flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result, rings);
+            var mark = ApplyMark.Read(entry.Metadata.Span) is null ? null : entry.Metadata.ToArray();
+            flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result, rings, mark);
         }).ConfigureAwait(false);
         return new { Flags = flags.OfType<ListedFlag>(), Next = found.Next?.Span.ToArray() };
     }

@@ -23,7 +23,9 @@ internal sealed class KeyLists(ClusterClients clients) : IRoutes
 
     /// <param name="Start">The first bytes of the value; empty for a large one.</param>
     /// <param name="CommittedAt">Null if the change log no longer has the change.</param>
-    private sealed record Summary(long Revision, int Length, byte[] Start, DateTimeOffset? CommittedAt, string? Principal);
+    /// <param name="Row">Null if the value is not a JSON object.</param>
+    private sealed record Summary(
+        long Revision, int Length, byte[] Start, DateTimeOffset? CommittedAt, string? Principal, JsonRow? Row, bool IsFromGit);
 
     /// <summary>Null for an unknown route.</summary>
     public static async Task<object?> AnswerAsync(PageQuery query) => query.Route switch
@@ -59,7 +61,9 @@ internal sealed class KeyLists(ClusterClients clients) : IRoutes
             {
                 var change = await FindChangeAsync(query, query.Keyspace, Key.From(keys[i]), entry, stop).ConfigureAwait(false);
                 var start = entry.Value[..Math.Min(entry.Value.Length, StartBytes)].ToArray();
-                summaries[i] = new(entry.Revision.Value, entry.Length, start, change?.CommittedAt, change?.Principal);
+                summaries[i] = new(
+                    entry.Revision.Value, entry.Length, start, change?.CommittedAt, change?.Principal, JsonRow.Read(entry.Value),
+                    IsFromGit: ApplyMark.Read(entry.Metadata.Span) is not null);
             }
         }).ConfigureAwait(false);
         return new { Summaries = summaries };

@@ -8,6 +8,18 @@ function field(name, bytes) {
     return Buffer.from(text).equals(bytes) ? { [name]: text } : { [`${name}Base64`]: bytes.toString('base64') };
 }
 
+/** As JsonRow.cs, without its limits and its exact numbers. */
+function rowOf(value) {
+    const kinds = { string: 'string', number: 'number', boolean: 'literal', object: 'nested' };
+    const fieldOf = ([name, one]) =>
+        ({ name, kind: one === null ? 'literal' : kinds[typeof one], text: typeof one === 'string' ? one : JSON.stringify(one) });
+    try {
+        return String(value).startsWith('{') ? { fields: Object.entries(JSON.parse(value)).map(fieldOf), omitted: 0 } : null;
+    } catch {
+        return null;
+    }
+}
+
 const writers = ['checkout', undefined, 'operator', 'price-import'];
 const shop = JSON.stringify({ enabled: true, percent: 25, rules: { beta: false, countries: ['de', 'fr'] } }, null, 2);
 
@@ -22,7 +34,7 @@ export class Keys {
     constructor() {
         const flags = { checkout: 'on', theme: 'dark', 'shop/new-basket': shop, 'shop/banner': 'Sale until Sunday', 'shop/images/logo': 'a', 'shop/images/small/logo': 'b', 'ui/dark-mode': 'false', 'ui/search': 'on',
             '<script>alert(1)</script>': '<img src=x onerror=alert(1)>', 'turned\u202Ecod.exe': 'A right-to-left override', 'naïve café': 'text', 'big': 'x'.repeat(100_000) };
-        for (const name of ['flags', 'certificates', 'routes', 'sessions']) {
+        for (const name of ['flags', 'certificates', 'routes', 'sessions', 'tenants']) {
             this.keyspaces.set(name, new Map());
         }
 
@@ -35,6 +47,8 @@ export class Keys {
         this.put('flags', 'checkout', Buffer.from('on'), { expiresAt: new Date(Date.now() + 8e7).toISOString(), metadata: Buffer.from('release-7') });
         for (let i = 0; i < 3000; i++) {
             this.put('routes', `eu/${Math.floor(i / 10)}/${i}`, Buffer.from(String(i)));
+            const tenant = { origin: `https://pool-${i % 40}.example`, plan: ['free', 'pro', 'team'][i % 3], seats: i % 300 };
+            this.put('tenants', `shop-${i}.example`, Buffer.from(JSON.stringify(tenant)));
         }
     }
 
@@ -79,8 +93,10 @@ export class Keys {
     }
 
     summarize(keyspace, { keys }) {
-        const summaryOf = ({ revision, value, at }) => value
-            && { revision, length: value.length, start: value.subarray(0, 200).toString('base64'), committedAt: at, principal: 'operator' };
+        const summaryOf = ({ revision, value, at }) => value && {
+            revision, length: value.length, start: value.subarray(0, 200).toString('base64'), committedAt: at, principal: 'operator',
+            row: rowOf(value), isFromGit: false,
+        };
         return { summaries: keys.map(key => summaryOf(this.keyspaces.get(keyspace).get(atob(key)).at(-1))) };
     }
 
