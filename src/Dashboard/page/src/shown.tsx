@@ -48,6 +48,9 @@ export function Shown({ of, lines = false, isName = false }: { of: string | Uint
     return <bdi>{found.map(piece => piece.isNumber ? <span class="number" title="A character that cannot be seen, or a byte that is no text">{piece.text}</span> : piece.text)}</bdi>;
 }
 
+/** As `Shown`, for thousands of small texts: printable ASCII needs no element of its own. */
+export const shownText = (text: string, lines = false) => /^[ -~]*$/.test(text) ? text : <Shown of={text} lines={lines} />;
+
 /** The name of a writer, which the log has with escapes. One that was truncated within a character keeps its end. */
 export const plainWriter = (name: string): string =>
     name.replace(/(%[0-9A-F]{2})+/g, run => toText(Uint8Array.from(run.slice(1).split('%'), hex => parseInt(hex, 16))) ?? run);

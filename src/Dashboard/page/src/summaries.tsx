@@ -5,6 +5,13 @@ import { base64Of, beginningOf, fromBase64, type KeyId, toText } from './bytes';
 import { count, moment, size } from './format';
 import { Shown, ShownWriter } from './shown';
 
+/** A member of a JSON object. Numbers are text, exactly as they were written. */
+export interface Field {
+    name: string;
+    kind: 'string' | 'number' | 'literal' | 'nested';
+    text: string;
+}
+
 export interface Summary {
     revision: number;
     length: number;
@@ -13,6 +20,10 @@ export interface Summary {
     start: string;
     committedAt: string | null;
     principal: string | null;
+    isFromGit: boolean;
+
+    /** Null if the value is not a JSON object. */
+    row: { fields: Field[]; omitted: number } | null;
 }
 
 interface Version {
@@ -22,6 +33,9 @@ interface Version {
 
 /** Of one request. */
 const maxKeys = 100;
+
+/** The first request has only as many as fill a screen, so that they are drawn soon. */
+const firstKeys = 25;
 
 const shownBytes = 160;
 
@@ -36,8 +50,8 @@ export function useSummaries(keyspace: string, rows: Version[]): (row: Version) 
         known.current = new Map(rows.map(nameOf).filter(name => known.current.has(name)).map(name => [name, known.current.get(name)!]));
         const missing = rows.filter(row => !known.current.has(nameOf(row)));
         const load = async () => {
-            for (let at = 0; at < missing.length; at += maxKeys) {
-                const part = missing.slice(at, at + maxKeys);
+            for (let limit = firstKeys; missing.length > 0; limit = maxKeys) {
+                const part = missing.splice(0, limit);
                 const { summaries } = await query<{ summaries: (Summary | null)[] }>(
                     `api/keys/${keyspace}/summaries`, { keys: part.map(row => base64Of(row.id)) }, owner.signal);
                 part.forEach((row, i) => known.current.set(nameOf(row), summaries[i] ?? null));
