@@ -12,20 +12,25 @@ public sealed class BrowserPage
     /// <summary>Runs before the page. A control is found by the name that a screen reader says.</summary>
     private const string Helpers = """
         addEventListener('securitypolicyviolation', event => console.error(`violation of ${event.violatedDirective}: ${event.blockedURI}`));
+        const roots = () => [document, ...[...document.querySelectorAll('.code-host')].flatMap(host => host.shadowRoot ?? [])];
         const seen = test => new Promise(resolve => {
-            const look = () => test() && (observer.disconnect(), resolve(test()));
+            const look = () => {
+                roots().forEach(root => observer.observe(root, { subtree: true, childList: true, characterData: true, attributes: true }));
+                test() && (observer.disconnect(), resolve(test()));
+            };
             const observer = new MutationObserver(look);
-            observer.observe(document, { subtree: true, childList: true, characterData: true, attributes: true });
             look();
         });
         const nameOf = element => (element.getAttribute('aria-label') ?? (element.labels?.length ? element.labels[0].innerText : element.innerText)).trim();
-        const control = name => [...document.querySelectorAll('a, button, input, select, summary, textarea')].find(element => nameOf(element) === name && !element.disabled && element.getClientRects().length > 0);
+        const control = name => roots().flatMap(root => [...root.querySelectorAll('a, button, input, select, summary, textarea, [role=textbox]')])
+            .find(element => nameOf(element) === name && !element.disabled && element.getClientRects().length > 0);
+        const textIn = name => control(name)?.value ?? [...control(name)?.children ?? []].map(line => line.textContent).join('\n');
         const middle = name => {
             const element = control(name);
             element.scrollIntoView({ block: 'center', behavior: 'instant' });
             const { x, y, width, height } = element.getBoundingClientRect();
             const [left, top] = [x + width / 2, y + height / 2];
-            const hit = document.elementFromPoint(left, top);
+            const hit = element.getRootNode().elementFromPoint(left, top);
             return element.contains(hit) || hit?.closest('label')?.control === element ? [left, top] : `covered by ${hit?.outerHTML.slice(0, 200)}`;
         };
         """;
@@ -153,9 +158,49 @@ public sealed class BrowserPage
     public async Task TypeAsync(string name, string text)
     {
         await ClickAsync(name);
-        await RunAsync("document.activeElement.select()");
+        if (!(await RunAsync("document.activeElement.select?.(), 'select' in document.activeElement")).GetBoolean())
+        {
+            await PressWithControlAsync("a");
+        }
+
         await _page.Keyboard.SendCharacterAsync(text);
     }
+
+    /// <summary>Presses a key for each character, where the focus is.</summary>
+    public Task TypeAsync(string text) => _page.Keyboard.TypeAsync(text);
+
+    public async Task PressWithControlAsync(string key)
+    {
+        await _page.Keyboard.DownAsync("Control");
+        await _page.Keyboard.PressAsync(key);
+        await _page.Keyboard.UpAsync("Control");
+    }
+
+    /// <summary>Presses named keys one after another, where the focus is.</summary>
+    public async Task PressKeysAsync(params string[] keys)
+    {
+        foreach (var key in keys)
+        {
+            await PressAsync(key);
+        }
+    }
+
+    /// <summary>Presses Tab until a control has the focus.</summary>
+    public async Task TabToAsync(string name)
+    {
+        const int MaxPresses = 100;
+        var control = $"control({JsonSerializer.Serialize(name)})";
+        await WaitAsync($"{control} !== undefined", $"a control named '{name}'");
+        for (var presses = 0; !(await RunAsync($"roots().some(root => root.activeElement === {control})")).GetBoolean(); presses++)
+        {
+            Assert.True(presses < MaxPresses, $"Tab does not reach '{name}'.");
+            await PressAsync("Tab");
+        }
+    }
+
+    /// <summary>Waits until the editor has replaced the text area of that name.</summary>
+    public Task SeeEditorAsync(string name) =>
+        WaitAsync($"control({JsonSerializer.Serialize(name)})?.isContentEditable", $"an editor named '{name}'");
 
     /// <summary>Presses keys in a field, as a date needs it. A field that has the focus keeps its cursor.</summary>
     public async Task PressAsync(string name, string keys)

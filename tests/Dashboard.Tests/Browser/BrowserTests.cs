@@ -65,7 +65,7 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await first.ClickAsync("Save");
         await first.SeeAsync("Saved as revision");
         Assert.Equal("light", (await site.GetAsync("/v1/board-edit?key=theme")).GetProperty("entries")[0].GetProperty("value").GetString());
-        await second.WaitAsync("document.querySelector('textarea')?.value === 'light'", "the value of the other one");
+        await second.WaitAsync("textIn('Value as Text') === 'light'", "the value of the other one");
         await first.EndAsync();
         await second.EndAsync();
     }
@@ -84,7 +84,7 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await page.SeeAsync("<img src=x onerror=alert(2)>");
         await page.SeeAsync("by operator");
         await page.ClickAsync(Name);
-        await page.WaitAsync("document.querySelector('textarea')?.value === '<img src=x onerror=alert(2)>'", "the value as text");
+        await page.WaitAsync("textIn('Value as Text') === '<img src=x onerror=alert(2)>'", "the value as text");
         await page.GoAsync("/keyspaces/board-text/watch");
         await page.SeeAsync("Waiting for a change");
         await PutAsync(site, "board-text", Uri.EscapeDataString($"{Name}2"), "<b>bold</b>");
@@ -122,7 +122,7 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await PutAsync(site, "board-again", "new", "seen");
         await page.SeeAsync("seen");
         await page.GoAsync("/keyspaces/board-again/key/old");
-        await page.WaitAsync("document.querySelector('textarea')?.value === 'kept'", "the value");
+        await page.WaitAsync("textIn('Value as Text') === 'kept'", "the value");
         await page.EndAsync();
     }
 

@@ -282,7 +282,7 @@ public sealed class LastingSignInTests(IssuerCluster cluster, Browser browser) :
         await page.RunAsync($"setInterval(() => {LookAgain}, 100)");
         (account.RefreshBytes, _clock.Minutes) = (32, 61);
         await loaded.Task.WaitAsync(Eventually.Deadline, Stop);
-        await page.WaitAsync("control('Value as Text')?.value === 'new'", "the draft again");
+        await page.WaitAsync("textIn('Value as Text') === 'new'", "the draft again");
 
         // With one, the page renews ahead of time, and repeats a save that came too late.
         var token = Assert.Single(account.RefreshTokens).Key;

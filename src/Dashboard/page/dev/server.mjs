@@ -2,7 +2,7 @@
 //   REGIONS=330 NODES=30 TROUBLE=1 READONLY=1 PORT=8090 npm run dev
 // It has no logic of flags. For their pages, it shows this page with the data of a real dashboard, whose address has its key:
 //   DASHBOARD='http://127.0.0.1:8080/#KEY' npm run dev
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { createServer, request as send } from 'node:http';
 import { Cluster, trend } from './cluster.mjs';
 import { Keys } from './keys.mjs';
@@ -152,7 +152,7 @@ createServer(async (request, response) => {
     }
 
     const name = path[0] || 'index.html';
-    if (!/^(index\.html|dashboard\.(js|css))$/.test(name)) {
+    if (!(await readdir(root)).includes(name)) {
         return response.writeHead(404).end();
     }
 

@@ -1,7 +1,7 @@
 // A value while somebody edits it. Whatever the form, bytes that were not touched stay as they are.
 import { fromHex, toBytes, toHexLines, toText } from './bytes';
-import { checkJson } from './json';
-import { hasUnseen } from './shown';
+import { isFlagDefinition } from './flags/routes';
+import { checkJson, type Dialect, looksLikeJson } from './json';
 
 export type Form = 'switch' | 'json' | 'text' | 'hex';
 
@@ -9,8 +9,8 @@ export interface Draft {
     form: Form;
     text: string;
 
-    /** Text areas know only `\n`. */
-    lineEnd: '\n' | '\r\n';
+    /** Strict JSON stays strict, because its readers may accept nothing else. */
+    dialect: Dialect;
 }
 
 const pairs = [['true', 'false'], ['on', 'off'], ['yes', 'no'], ['enabled', 'disabled']] as const;
@@ -34,27 +34,37 @@ export const isOn = (text: string): boolean => pairs.some(([on]) => on === text.
 /** The forms that can show these bytes without a loss, the one that fits best first. */
 export function formsOf(value: Uint8Array): Form[] {
     const text = toText(value);
-    if (text === null || hasUnseen(text) || (text.includes('\r\n') && /(^|[^\r])\n/.test(text))) {
+
+    // The editor uses U+FFFF internally for a line break.
+    if (text === null || text.includes('\uffff')) {
         return ['hex'];
     }
 
-    return [...opposite(text) === null ? [] : ['switch' as const], .../^\s*[[{]/.test(text) && checkJson(text).problem === null ? ['json' as const] : [], 'text', 'hex'];
+    if (looksLikeJson(text) && checkJson(text, 'lenient').problem === null) {
+        return ['json', 'text', 'hex'];
+    }
+
+    // Control characters suggest a binary format that happens to be valid UTF-8.
+    if (/(?![\t\r\n])\p{Cc}/u.test(text)) {
+        return ['hex', 'text'];
+    }
+
+    return opposite(text) === null ? ['text', 'hex'] : ['switch', 'text', 'hex'];
 }
 
 export function begin(value: Uint8Array, form: Form): Draft {
-    const text = toText(value) ?? '';
-    return form === 'hex'
-        ? { form, text: toHexLines(value), lineEnd: '\n' }
-        : { form, text: text.replaceAll('\r\n', '\n'), lineEnd: text.includes('\r\n') ? '\r\n' : '\n' };
+    const text = form === 'hex' ? toHexLines(value) : toText(value) ?? '';
+    const isStrict = form === 'json' && checkJson(text, 'lenient').isStrict && !isFlagDefinition(value);
+    return { form, text, dialect: isStrict ? 'strict' : 'lenient' };
 }
 
 /** What would be saved, or why it cannot be. */
-export function finish({ form, text, lineEnd }: Draft): { value: Uint8Array | null; problem: string | null } {
+export function finish({ form, text, dialect }: Draft): { value: Uint8Array | null; problem: string | null } {
     if (form === 'hex') {
         const value = fromHex(text);
         return { value, problem: value === null ? 'These are not pairs of hexadecimal digits.' : null };
     }
 
-    const problem = form === 'json' ? checkJson(text).problem : null;
-    return { value: problem === null ? toBytes(text.replaceAll('\n', lineEnd)) : null, problem };
+    const problem = form === 'json' ? checkJson(text, dialect).problem : null;
+    return { value: problem === null ? toBytes(text) : null, problem };
 }

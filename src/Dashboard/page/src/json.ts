@@ -7,9 +7,18 @@ export interface JsonSwitch {
     start: number;
 }
 
+/** Readers of flags and settings are lenient: they accept comments and trailing commas. Other readers may not. */
+export type Dialect = 'strict' | 'lenient';
+
 export interface JsonCheck {
     /** Where and what is wrong; null for nothing. */
     problem: string | null;
+
+    /** The offset of the problem. */
+    errorAt: number | null;
+
+    /** False if it has a comment or a trailing comma. */
+    isStrict: boolean;
 
     /** All `true` and `false` that have a name. */
     switches: JsonSwitch[];
@@ -17,6 +26,7 @@ export interface JsonCheck {
 
 const maxDepth = 200;
 const space = /[ \t\r\n]*/y;
+const comment = /\/\/[^\r\n]*|\/\*[^]*?\*\//y;
 const scalar = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|null/y;
 const string = /"(?:[^"\\\u0000-\u001f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/y;
 
@@ -28,11 +38,13 @@ class Wrong extends Error {
 
 class Reader {
     readonly switches: JsonSwitch[] = [];
+    isStrict = true;
     private at = 0;
 
-    constructor(private readonly text: string) {}
+    constructor(private readonly text: string, private readonly dialect: Dialect) {}
 
     read(): void {
+        this.take('\ufeff');
         this.value('', 0);
         this.skip();
         if (this.at < this.text.length) {
@@ -49,6 +61,33 @@ class Reader {
 
     private skip(): void {
         this.match(space);
+        for (let start = this.at; this.match(comment) !== null; start = this.at) {
+            this.tolerate(start, 'a comment');
+            this.match(space);
+        }
+    }
+
+    private tolerate(at: number, what: string): void {
+        this.isStrict = false;
+        if (this.dialect === 'strict') {
+            throw new Wrong(at, `strict JSON does not allow ${what}`);
+        }
+    }
+
+    /** Takes a comma, and returns whether another member or item follows it. */
+    private continues(end: string): boolean {
+        const start = this.at;
+        if (!this.take(',')) {
+            return false;
+        }
+
+        this.skip();
+        if (this.text[this.at] !== end) {
+            return true;
+        }
+
+        this.tolerate(start, 'a trailing comma');
+        return false;
     }
 
     private take(token: string): boolean {
@@ -103,7 +142,7 @@ class Reader {
 
             this.value(path === '' ? name : `${path}.${name}`, depth + 1);
             this.skip();
-        } while (this.take(','));
+        } while (this.continues('}'));
         if (!this.take('}')) {
             throw new Wrong(this.at, "',' or '}' is expected");
         }
@@ -119,26 +158,54 @@ class Reader {
         do {
             this.value(`${path}[${i++}]`, depth + 1);
             this.skip();
-        } while (this.take(','));
+        } while (this.continues(']'));
         if (!this.take(']')) {
             throw new Wrong(this.at, "',' or ']' is expected");
         }
     }
 }
 
-export function checkJson(text: string): JsonCheck {
-    const reader = new Reader(text);
+export function checkJson(text: string, dialect: Dialect): JsonCheck {
+    const reader = new Reader(text, dialect);
     try {
         reader.read();
-        return { problem: null, switches: reader.switches };
+        return { problem: null, errorAt: null, isStrict: reader.isStrict, switches: reader.switches };
     } catch (error) {
         if (!(error instanceof Wrong)) {
             throw error;
         }
 
         const before = text.slice(0, error.at).split('\n');
-        return { problem: `Line ${before.length}, column ${before.at(-1)!.length + 1}: ${error.message}.`, switches: [] };
+        const problem = `Line ${before.length}, column ${before.at(-1)!.length + 1}: ${error.message}.`;
+        return { problem, errorAt: error.at, isStrict: reader.isStrict, switches: [] };
     }
+}
+
+export interface JsonToken {
+    kind: 'name' | 'string' | 'number' | 'literal' | 'comment';
+    start: number;
+    end: number;
+}
+
+/** An unfinished string or comment matches too, so that no text is scanned twice. */
+const coloured = new RegExp([
+    /(?<string>"(?:[^"\\\n]|\\[^\n])*"?)(?<name>\s*:)?/, /(?<comment>\/\/[^\r\n]*|\/\*[^]*?(?:\*\/|$))/,
+    /(?<number>-?\b\d[\d.eE+-]*)/, /(?<literal>\b(?:true|false|null)\b)/,
+].map(part => part.source).join('|'), 'g');
+
+const kinds = ['name', 'string', 'number', 'literal', 'comment'] as const;
+
+/** The parts that have a colour. The text does not have to be valid. */
+export const tokensOf = (text: string): JsonToken[] => Array.from(text.matchAll(coloured), found => ({
+    kind: kinds.find(kind => found.groups![kind] !== undefined)!,
+    start: found.index,
+    end: found.index + (found.groups!.string ?? found[0]).length,
+}));
+
+/** Whether a text starts as an object or an array does, unlike the template `{name}` or the heading `[section]`. */
+export function looksLikeJson(text: string): boolean {
+    const bare = text.replace(coloured, part => part.startsWith('/') ? '' : part);
+    return /^\s*(\{\s*["}]|\[\s*(["[\]{]|(-?\d[\d.eE+-]*|true|false|null)\s*[,\]]))/.test(bare);
 }
 
 /** The text with one switch turned and all else as it was. */

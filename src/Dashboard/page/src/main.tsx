@@ -100,7 +100,9 @@ const focusContent = () =>
     (document.querySelector<HTMLElement>('main input[type=search]') ?? document.querySelector<HTMLElement>('main :is(a, button)'))?.focus();
 
 addEventListener('keydown', event => {
-    if (event.key === '/' && !event.ctrlKey && !event.metaKey && (event.target as Element).closest('input, textarea, select, dialog') === null) {
+    // For a key that is pressed in a shadow root, `target` is only the host.
+    const isTyping = (event.composedPath()[0] as Element).closest('input, textarea, select, dialog, [contenteditable]') !== null;
+    if (event.key === '/' && !event.ctrlKey && !event.metaKey && !isTyping) {
         event.preventDefault();
         focusContent();
     }

@@ -7,9 +7,6 @@ const unseen = /([\p{Cc}\p{Cf}\p{Co}\p{Cn}\p{Cs}\p{Zl}\p{Zp}])/u;
 const unseenInNames = /([\p{Cc}\p{Cf}\p{Co}\p{Cn}\p{Cs}\p{DI}\u2800]|(?! )\p{Z}|(?<=^|[ /]) | (?=$|[ /]))/u;
 const unseenInLines = /((?![\n\t])[\p{Cc}\p{Cf}\p{Co}\p{Cn}\p{Cs}\p{Zl}\p{Zp}])/u;
 
-/** Characters of a text that an editor would not show. */
-export const hasUnseen = (text: string): boolean => unseenInLines.test(text.replaceAll('\r\n', '\n'));
-
 const numberOf = (character: string): string => `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`;
 
 interface Piece {

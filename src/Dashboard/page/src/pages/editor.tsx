@@ -6,8 +6,11 @@ import { type Attempt, download, type Entry, fileNameOf, isConflict, isGuarded, 
 import { Difference } from '../diff';
 import { begin, type Draft, finish, type Form, formsOf, isOn, opposite } from '../draft';
 import { count, size } from '../format';
-import { checkJson, turn } from '../json';
+import { checkJson, looksLikeJson, turn } from '../json';
 import { useKept } from '../kept';
+import { CodeField } from '../keys/code';
+import { GitNotice } from '../keys/git';
+import { Highlighted } from '../keys/highlighted';
 import { asProblem, Failure, Switch } from '../parts';
 import { Shown } from '../shown';
 
@@ -60,6 +63,14 @@ export function Editor({ keyspace, id, latest, restored, mayWrite, flagPage, out
             scrollTo({ top: 0 });
         }
     }, [restored]);
+
+    // The button that had the focus is gone after a save.
+    const notice = useRef<HTMLParagraphElement>(null);
+    useEffect(() => {
+        if (document.activeElement === document.body) {
+            notice.current?.focus({ preventScroll: true });
+        }
+    }, [saved]);
 
     const change = (next: Edit | null) => {
         attempt.current = null;
@@ -133,7 +144,8 @@ export function Editor({ keyspace, id, latest, restored, mayWrite, flagPage, out
 
     const choices: Form[] = result.value !== null ? formsOf(result.value) : draft.form === 'json' ? ['json', 'text'] : [draft.form];
     return (
-        <section class="editor" aria-label="Value">
+        <section class="editor card" aria-label="Value">
+            <GitNotice metadata={latest?.metadata} isDeleting={edit?.draft === null} />
             <div class="bar">
                 {choices.length > 1 && choices.map(choice => <button key={choice} type="button" class="chip" aria-pressed={choice === draft.form} onClick={() => show(choice)}>{formNames[choice]}</button>)}
                 <span class="grow" />
@@ -143,9 +155,13 @@ export function Editor({ keyspace, id, latest, restored, mayWrite, flagPage, out
                     : <a href={flagPage}>Delete it on its own page</a>)}
             </div>
             {edit?.draft !== null && <Input mayWrite={mayWrite} draft={draft} value={result.value ?? value} change={text => change({ of: base, draft: { ...draft, text } })} />}
-            {result.problem !== null && <p class="notice attention" role="status">{result.problem}</p>}
-            {saved > 0 && edit === null
-                && <p class="notice ok" role="status"><span>Saved as revision {count(saved)}.{outlook(saved)}</span></p>}
+            {result.problem !== null && draft.form === 'hex' && <p class="notice attention" role="status">{result.problem}</p>}
+            {result.problem !== null && draft.form === 'json' && <p class="soft">To save it as it is, choose Text.</p>}
+            {saved > 0 && edit === null && revisionOf(latest) <= saved && (
+                <p class="notice ok" role="status" tabIndex={-1} ref={notice}>
+                    <span>{latest === null ? 'The key is deleted.' : `Saved as revision ${count(saved)}.`}{outlook(saved)}</span>
+                </p>
+            )}
             {hasConflict
                 ? <Conflict base={base} latest={latest} mine={result.value} keep={() => change({ of: latest, draft: edit.draft })} drop={discard} />
                 : isChanged && result.problem === null && (
@@ -171,20 +187,30 @@ export function Editor({ keyspace, id, latest, restored, mayWrite, flagPage, out
 /** One value in one form: a switch, an area for text, or only to read. */
 function Input({ mayWrite, draft, value, change }: { mayWrite: boolean; draft: Draft; value: Uint8Array; change: (text: string) => void }) {
     if (!mayWrite) {
-        return <pre class="value" tabIndex={0}>{draft.form === 'hex' ? draft.text : <Shown of={value} lines />}</pre>;
+        return <pre class="value" tabIndex={0}>{draft.form === 'hex' ? draft.text : <Highlighted of={value} lines />}</pre>;
     }
 
     if (draft.form === 'switch') {
         return <Switch on={isOn(draft.text)} label={<b>{draft.text.trim()}</b>} change={() => change(opposite(draft.text)!)} />;
     }
 
-    const switches = draft.form === 'json' ? checkJson(draft.text).switches.slice(0, 40) : [];
+    if (draft.form === 'hex') {
+        return (
+            <>
+                {toText(value) !== null && value.length > 0 && <pre class="value" aria-label="As text" tabIndex={0}><Shown of={value} lines /></pre>}
+                <textarea aria-label="Value as Hex" value={draft.text} rows={Math.min(24, Math.max(3, draft.text.split('\n').length + 1))}
+                    spellcheck={false} autocapitalize="off" onInput={event => change(event.currentTarget.value)} />
+            </>
+        );
+    }
+
+    // The switches are below the field, because they come and go while the user types.
+    const switches = draft.form === 'json' ? checkJson(draft.text, draft.dialect).switches.slice(0, 40) : [];
+    const dialect = draft.form === 'json' || looksLikeJson(draft.text) ? draft.dialect : null;
     return (
         <>
+            <CodeField label={`Value as ${formNames[draft.form]}`} text={draft.text} dialect={dialect} change={change} />
             {switches.length > 0 && <div class="switches">{switches.map(one => <Switch key={one.path} on={one.value} label={<Shown of={one.path} />} change={() => change(turn(draft.text, one))} />)}</div>}
-            {draft.form === 'hex' && toText(value) !== null && value.length > 0 && <pre class="value" aria-label="As text" tabIndex={0}><Shown of={value} lines /></pre>}
-            <textarea aria-label={`Value as ${formNames[draft.form]}`} value={draft.text} rows={Math.min(24, Math.max(3, draft.text.split('\n').length + 1))} spellcheck={false} autocapitalize="off"
-                onInput={event => change(event.currentTarget.value)} />
         </>
     );
 }
@@ -207,7 +233,7 @@ function Conflict({ base, latest, mine, keep, drop }: { base: Entry | null; late
 
 function Large({ id, value }: { id: KeyId; value: Uint8Array }) {
     return (
-        <section aria-label="Value">
+        <section class="card" aria-label="Value">
             <p class="notice attention">These are the first 64 KiB of {size(value.length)}. <button type="button" onClick={() => download(id, value)}>Download all</button></p>
             <pre class="value" tabIndex={0}><Shown of={beginningOf(value, maxShown)} lines /></pre>
         </section>
