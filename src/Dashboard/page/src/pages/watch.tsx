@@ -1,13 +1,16 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { isForeign, type Problem } from '../api';
 import { beginningOf, field, idOf, type KeyId } from '../bytes';
 import { follow } from '../events';
 import { Heading } from '../frame';
 import { type OpenKeyspace, readableIn } from '../keyspace';
 import { count, moment } from '../format';
+import { Highlighted } from '../keys/highlighted';
+import { Badge } from '../look';
 import { Failure } from '../parts';
 import { keyIn, route, to } from '../router';
-import { Shown, ShownKey } from '../shown';
+import { ShownKey } from '../shown';
+import '../keys/keys.css';
 
 interface Line {
     number: number;
@@ -23,7 +26,7 @@ type Told = { cursor: string; revision?: number; changes?: Record<string, unknow
 const maxLines = 500;
 const maxValue = 200;
 const kinds = ['put', 'delete', 'deletePrefix'] as const;
-const words = { put: 'set', delete: 'deleted', deletePrefix: 'all deleted' };
+const words = { put: 'Set', delete: 'Deleted', deletePrefix: 'All deleted' };
 
 export function WatchPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
     const { name, source: keyspace } = open;
@@ -92,32 +95,55 @@ export function WatchPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
             stop();
         };
     }, [keyspace, prefix, paused]);
+    const isLive = begun && problem === null;
     return (
         <>
             <Heading of={open} tab="Watch changes" prefix={prefix} />
-            <div class="bar">
-                <h2>Changes as they are saved</h2>
-                {parts.filter(part => !prefix.startsWith(part)).map(part =>
-                    <a key={part} class="button" href={to.watch(name, part)}>Watch <ShownKey id={part} /></a>)}
-                <span class="grow" />
-                <button type="button" aria-pressed={paused} onClick={() => setPaused(!paused)}>{paused ? 'Go on' : 'Pause'}</button>
-            </div>
-            <Failure problem={problem}> It is tried again.</Failure>
-            {end !== null && <p class="notice attention">{end}</p>}
-            {lines.length === 0 && <p class="none">{paused ? 'Paused.' : begun ? 'Waiting for a change …' : 'Connecting …'}</p>}
-            <table class="watch">
-                <thead class={lines.length === 0 ? 'unseen' : undefined}><tr><th class="n">Revision</th><th>Time</th><th>Key</th><th>Value</th></tr></thead>
-                <tbody>
-                    {lines.map(line => (
-                        <tr key={line.number}>
-                            <td class="n">{count(line.revision)}</td>
-                            <td>{moment(line.heardAt)}</td>
-                            <td>{line.kind === 'deletePrefix' ? <><ShownKey id={line.key} />…</> : <a href={to.key(name, line.key)}><ShownKey id={line.key} /></a>}</td>
-                            <td>{line.value === null ? <i>{words[line.kind]}</i> : <Shown of={beginningOf(line.value, maxValue)} />}{(line.value?.length ?? 0) > maxValue && ' …'}</td>
-                        </tr>
-                    ))}
-                </tbody>
-            </table>
+            <section class="card key-changes">
+                <div class="bar">
+                    <h2>Changes</h2>
+                    <span class="watch-state" role="status"><State isPaused={paused} isLive={isLive} /></span>
+                    {parts.filter(part => !prefix.startsWith(part)).map(part =>
+                        <a key={part} class="button" href={to.watch(name, part)}>Watch <ShownKey id={part} /></a>)}
+                    <span class="grow" />
+                    <button type="button" class="pause" onClick={() => setPaused(!paused)}>{paused ? 'Resume' : 'Pause'}</button>
+                </div>
+                {!paused && <Failure problem={problem}> It is tried again.</Failure>}
+                {end !== null && <p class="notice attention">{end}</p>}
+                {lines.length === 0 && <p class="none">{isLive && !paused ? 'Waiting for a change …' : 'Changes appear here.'}</p>}
+                {lines.length > 0 && (
+                    <table class="watch">
+                        <thead><tr><th class="n">Revision</th><th>Time</th><th>Change</th><th>Key</th><th>Value</th></tr></thead>
+                        <tbody>{lines.map(line => <Change key={line.number} keyspace={name} line={line} />)}</tbody>
+                    </table>
+                )}
+            </section>
         </>
     );
 }
+
+function State({ isPaused, isLive }: { isPaused: boolean; isLive: boolean }) {
+    if (isPaused) {
+        return <Badge>Paused</Badge>;
+    }
+
+    return isLive ? <Badge tone="ok">Live</Badge> : <Badge tone="active">Connecting …</Badge>;
+}
+
+/** A line never changes, so it is drawn only once. */
+const Change = ({ keyspace, line }: { keyspace: string; line: Line }) => useMemo(() => (
+    <tr>
+        <td class="n">{count(line.revision)}</td>
+        <td class="soft">{moment(line.heardAt)}</td>
+        <td><Badge tone={line.kind === 'put' ? 'active' : 'plain'}>{words[line.kind]}</Badge></td>
+        <td>
+            {line.kind === 'deletePrefix'
+                ? <><ShownKey id={line.key} />…</>
+                : <a href={to.key(keyspace, line.key)}><ShownKey id={line.key} /></a>}
+        </td>
+        <td>
+            {line.value !== null && <Highlighted of={beginningOf(line.value, maxValue)} />}
+            {(line.value?.length ?? 0) > maxValue && ' …'}
+        </td>
+    </tr>
+), [line]);
