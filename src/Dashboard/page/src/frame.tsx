@@ -1,6 +1,7 @@
 // What the pages of one keyspace share: its rights, its heading and tabs, and the notices about what readers do not get.
 import type { ComponentChildren } from 'preact';
 import type { KeyId } from './bytes';
+import { verdict } from './keys/survey';
 import { may, type OpenKeyspace, openKeyspace } from './keyspace';
 import { regionsOf } from './live';
 import { useLoaded } from './load';
@@ -60,6 +61,7 @@ export function Heading({ of, tab, prefix = '' }: { of: OpenKeyspace; tab: Tab; 
 export function Notices({ of, withRollout = true }: { of: OpenKeyspace; withRollout?: boolean }) {
     const { rollout, reach } = of;
     const delayed = reach?.flatMap(ring => ring.delayed) ?? [];
+    const isConfirmed = verdict.value?.isConfirmed === true;
     return (
         <>
             {withRollout && rollout !== null && (
@@ -74,12 +76,15 @@ export function Notices({ of, withRollout = true }: { of: OpenKeyspace; withRoll
                 <div class="notice attention">
                     <LevelMark level="attention" />
                     <p>
-                        Changes do not reach {regionsOf(delayed, true)} at the moment. Readers there keep older values
+                        {isConfirmed
+                            ? `Further changes may not reach ${regionsOf(delayed, true)}`
+                            : `Changes do not reach ${regionsOf(delayed, true)} at the moment. Readers there keep older values`}
                         {may('SeeCluster') ? '.' : ', so tell an operator if your change is urgent.'}
                     </p>
                 </div>
             )}
-            {reach === null && of.readable.length > 0 && <p class="none">It is not known whether all regions have these values.</p>}
+            {reach === null && !isConfirmed && of.readable.length > 0
+                && <p class="none">It is not known whether all regions have these values.</p>}
         </>
     );
 }

@@ -1,9 +1,10 @@
-// Whether readers have a value. Invariant: a value counts as live only if every ring has it, and every region has reported its revision.
+// Whether readers have a value. Invariant: a value counts as live only if every ring has it, and every region has confirmed it.
 import { useRef } from 'preact/hooks';
 import { query } from './api';
 import { base64Of, type KeyId } from './bytes';
 import { readRings, type Served, type View } from './flags/routes';
 import { many } from './format';
+import { verdict } from './keys/survey';
 import type { Delay, Keyspace, OpenKeyspace } from './keyspace';
 import { hasSettled, useLoaded } from './load';
 import { dueOf, regionsOfRing } from './rollouts';
@@ -22,7 +23,16 @@ export function regionsOf(delayed: Delay[], withStates = false): string {
  * @param ring 0 for the regions without a ring.
  * @param revision 0 for a key that does not exist, which a delayed region may still have.
  */
-export function lackOf({ reach }: OpenKeyspace, ring: number, revision: number): string | null {
+export function lackOf({ source, reach }: OpenKeyspace, ring: number, revision: number): string | null {
+    const asked = verdict.value;
+    if (asked?.isComplete && asked.keyspace === source && asked.revision >= revision) {
+        if (asked.behind.length > 0) {
+            return `not yet in ${regionsOf(asked.behind.map(name => ({ name, state: null, revision: 0 })))}`;
+        }
+
+        return asked.isConfirmed ? null : 'not confirmed yet';
+    }
+
     const regions = reach?.find(one => one.ring === ring);
     const delayed = regions?.delayed.filter(one => revision === 0 || one.revision < revision) ?? [];
     return delayed.length > 0 ? `${revision === 0 ? 'not known for' : 'not yet in'} ${regionsOf(delayed)}`

@@ -131,7 +131,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                         {isSegment && use !== null && <section class="card"><h2>Flags</h2><UsedBy keyspace={name} use={use} /></section>}
                         {!isSegment && <TryUser keyspace={source} id={id} draft={draft} />}
                         {!keyspace.isStaged && may('SeeCluster')
-                            && <Everywhere keyspace={source} id={id} saved={draft.written?.revision ?? 0} />}
+                            && <Everywhere keyspace={source} id={id} revision={revision} saved={draft.written?.revision ?? 0} />}
                     </aside>
                     <History keyspace={source} id={id} revision={revision} restore={mayWrite ? restore : null}
                         describe={value => <Version keyspace={source} name={plainKey(id)} value={toBase64(value)} />} />

@@ -6,9 +6,11 @@ import { isFlagDefinition } from '../flags/routes';
 import { follow } from '../events';
 import { count, duration, shellWord, size } from '../format';
 import { Notices } from '../frame';
+import { markOf } from '../keys/git';
 import { may, mayEdit, type OpenKeyspace } from '../keyspace';
-import { copiesOf, Outlook, useStandings } from '../live';
+import { copiesOf, Outlook, type Standing, useStandings } from '../live';
 import { type Loaded, useLoaded } from '../load';
+import { Badge, Stat } from '../look';
 import { Command, Fact, Failure } from '../parts';
 import { asLeft } from '../returning';
 import { to } from '../router';
@@ -92,7 +94,7 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
             <Notices of={open} />
             <Failure problem={problem}> <button type="button" onClick={again}>Try again</button></Failure>
             {latest === null ? problem === null && <p class="none">Reading …</p> : (
-                <div class="columns one">
+                <div class="columns one key-page">
                     <div>
                         {entry === null && tidy !== '' && tidy !== id && (
                             <div class="notice attention" role="alert">
@@ -114,10 +116,10 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
                     </div>
                     <aside>
                         {entry !== null && <Facts entry={entry} />}
+                        <section class="card"><h2>On the command line</h2><Command line={commandFor(keyspace, id)} /></section>
                         {open.seesRings && <InRings keyspace={open} id={id} revision={entry?.revision ?? 0} />}
                         {!open.isStaged && may('SeeCluster')
-                            && <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />}
-                        <section><h2>On the command line</h2><Command line={commandFor(keyspace, id)} /></section>
+                            && <Everywhere keyspace={keyspace} id={id} revision={entry?.revision ?? 0} saved={saved} />}
                     </aside>
                     <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? setRestored : null} />
                 </div>
@@ -129,18 +131,20 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
 function InRings({ keyspace, id, revision }: { keyspace: OpenKeyspace; id: KeyId; revision: number }) {
     const { standings, isSettled, problem } = useStandings(keyspace, id, revision);
     return (
-        <section aria-labelledby="rings">
+        <section class="card" aria-labelledby="rings">
             <h2 id="rings">What readers have</h2>
             <Failure problem={problem} />
             <dl class="facts">
                 {!isSettled && copiesOf(keyspace).map(one => (
-                    <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide>Reading …</Fact>
+                    <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide><div class="ring-state">Reading …</div></Fact>
                 ))}
                 {standings.map(one => (
                     <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide>
-                        {one.view === null ? 'No such key' : one.isLatest ? 'This value' : 'An earlier value'}
-                        {one.lack !== null && <span class="late">, {one.lack}</span>}
-                        {one.due !== null && <span class="soft">; changes {one.due}</span>}
+                        <div class="ring-state">
+                            <RingBadge of={one} />
+                            {one.lack !== null && <small class="late">{one.lack}</small>}
+                            {one.due !== null && <small>Changes {one.due}</small>}
+                        </div>
                     </Fact>
                 ))}
             </dl>
@@ -148,15 +152,33 @@ function InRings({ keyspace, id, revision }: { keyspace: OpenKeyspace; id: KeyId
     );
 }
 
+function RingBadge({ of }: { of: Standing }) {
+    if (of.view === null) {
+        return <Badge>No such key</Badge>;
+    }
+
+    if (!of.isLatest) {
+        return <Badge tone="active">An earlier value</Badge>;
+    }
+
+    return of.lack === null ? <Badge tone="ok">This value</Badge> : <Badge tone="attention">Replicating</Badge>;
+}
+
 function Facts({ entry }: { entry: Entry }) {
     const left = entry.expiresAt === null ? null : (Date.parse(entry.expiresAt) - now.value) / 1000;
     return (
-        <dl class="facts">
-            <Fact name="Revision">{count(entry.revision)}</Fact>
-            <Fact name="Size">{size(entry.large ?? entry.value.length)}</Fact>
-            <Fact name="Expires">{left === null ? 'never' : left <= 0 ? 'now' : `in ${duration(left)}`}</Fact>
-            {entry.metadata !== null && <Fact name="Metadata" wide><Shown of={entry.metadata} /></Fact>}
-        </dl>
+        <>
+            <dl class="stats">
+                <Stat name="Revision">{count(entry.revision)}</Stat>
+                <Stat name="Size">{size(entry.large ?? entry.value.length)}</Stat>
+                {left !== null && <Stat name="Expires" tone="attention">{left <= 0 ? 'now' : `in ${duration(left)}`}</Stat>}
+            </dl>
+            {entry.metadata !== null && (
+                <details class="card metadata" open={markOf(entry.metadata) === null}>
+                    <summary>Metadata</summary><Shown of={entry.metadata} />
+                </details>
+            )}
+        </>
     );
 }
 
