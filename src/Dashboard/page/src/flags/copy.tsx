@@ -4,6 +4,7 @@ import { ask, query } from '../api';
 import { fromBase64, idOfBase64, type KeyId } from '../bytes';
 import type { Attempt } from '../data';
 import { Difference } from '../diff';
+import { GitNotice } from '../keys/git';
 import { type Keyspace, type KeyspacePage, listKeyspaces, mayEdit } from '../keyspace';
 import { useLoaded } from '../load';
 import { Confirm, Failure } from '../parts';
@@ -94,6 +95,7 @@ function CopiedKey({ step }: { step: Step }) {
             <p>{name} {step.before === null ? 'is created:' : 'changes from:'}</p>
             {step.before !== null && <><Words of={step.before} /><p>to:</p></>}
             <Words of={step.after} />
+            <GitNotice metadata={step.entry?.metadataBase64} />
             <details>
                 <summary>Difference in the definition</summary>
                 <Difference old={step.entry && fromBase64(step.entry.valueBase64)} next={fromBase64(step.value)} />

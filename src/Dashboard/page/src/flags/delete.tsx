@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { query } from '../api';
 import { idOfText, type KeyId } from '../bytes';
 import { type Entry, write } from '../data';
+import { GitNotice } from '../keys/git';
 import type { OpenKeyspace } from '../keyspace';
 import { useLoaded } from '../load';
 import { Confirm, Failure } from '../parts';
@@ -50,6 +51,7 @@ export function DeleteFlag({ keyspace, id, entry, view, refresh, close }: Delete
         <Confirm title={`Delete ${plainKey(id)}?`} word={isUsed ? shortName(plainKey(id)) : ''} act={remove} close={close}
             action={guarded.overridesGuard ? 'Override the guard' : `Delete the ${kind}`} isReady={use.value !== null}>
             <Words of={view} />
+            <GitNotice metadata={seen.metadata} isDeleting />
             {!view.isSegment && <p>Applications that still ask for this flag get their own default. Its segments stay.</p>}
             {view.isSegment && use.value !== null && <UsedBy keyspace={keyspace.name} use={use.value} />}
             {isUsed && <p class="notice attention">These flags will neither target nor exclude its members.</p>}

@@ -4,6 +4,7 @@ import { me, post, Problem } from '../api';
 import { bytesOf, type KeyId, toText } from '../bytes';
 import { isGuarded, overrideAdvice } from '../data';
 import { shellWord } from '../format';
+import { GitNotice, type Metadata } from '../keys/git';
 import { mayEdit, type OpenKeyspace } from '../keyspace';
 import { regionsOf, type Standing } from '../live';
 import { Command, Confirm } from '../parts';
@@ -20,11 +21,12 @@ const isOff = ({ view }: Standing) => view === null || view.isOn === false;
 interface KillProps {
     keyspace: OpenKeyspace;
     id: KeyId;
+    metadata: Metadata;
     standings: Standing[];
     done: (killed: Killed) => void;
 }
 
-export function KillButton({ keyspace, id, standings, done }: KillProps) {
+export function KillButton({ keyspace, id, metadata, standings, done }: KillProps) {
     const [step, setStep] = useState<'closed' | 'asked' | 'guarded'>('closed');
     const name = toText(bytesOf(id));
     const delayed = keyspace.reach?.flatMap(ring => ring.delayed) ?? [];
@@ -56,6 +58,7 @@ export function KillButton({ keyspace, id, standings, done }: KillProps) {
                 <Confirm title={`Switch ${plainKey(id)} off everywhere?`} word="" close={() => setStep('closed')} act={kill}
                     action={step === 'guarded' ? 'Override the guard' : 'Switch it off'}>
                     <p>All rings get this at once, without a bake. The flag keeps its rules. Switching it on again takes a rollout.</p>
+                    <GitNotice metadata={metadata} />
                     {delayed.length > 0 && <p class="notice attention">This does not reach {regionsOf(delayed, true)} at the moment.</p>}
                 </Confirm>
             )}

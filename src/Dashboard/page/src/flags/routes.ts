@@ -67,6 +67,9 @@ export interface Listed {
     view: View | null;
     rings: Served[];
     result: Result | null;
+
+    /** The metadata as base64, if `qs apply` wrote the flag. */
+    mark: string | null;
 }
 
 export interface Preview {

@@ -1,5 +1,5 @@
 // One flag: who has it, its form, what a change would do, a user to try, and its history.
-import { useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { bytesOf, type KeyId, toBase64, toBytes, toText } from '../bytes';
 import { CopyToKeyspace } from '../flags/copy';
 import { DeleteFlag, UsedBy, useSegmentUse } from '../flags/delete';
@@ -12,7 +12,8 @@ import { describeFlag, listSegments, tryFlag, type User } from '../flags/routes'
 import { SegmentFields } from '../flags/segment';
 import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { Notices } from '../frame';
-import { indented } from '../json';
+import { Definition } from '../keys/definition';
+import { GitNotice } from '../keys/git';
 import { may, mayEdit, type OpenKeyspace } from '../keyspace';
 import { caveatOf, RingState, useStandings } from '../live';
 import { hasSettled, useLoaded } from '../load';
@@ -60,7 +61,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
             {mayWrite && opens('delete', 'Delete')}
             {isSegment && <a href={to.flags(name, '', '', { segment: plainKey(id).replace(/^.*?(?=segments\/)/, '') })}>Flags that target it</a>}
             <a href={to.key(name, id)}>Open as a key</a>
-            <KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} />
+            <KillButton keyspace={keyspace} id={id} metadata={draft.entry?.metadata} standings={standings} done={onKilled} />
         </>
     );
     return (
@@ -102,6 +103,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                     </section>
                     {(mayWrite || preview.saved !== null) && (
                         <div class="form card">
+                            <GitNotice metadata={draft.entry?.metadata} />
                             <fieldset disabled={!mayWrite}>
                                 {!isSegment && (
                                     <div class="bar">
@@ -121,7 +123,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                                     </div>
                                 )}
                             </fieldset>
-                            <Definition draft={draft} text={preview.text} isNeeded={preview.saved?.problem != null} mayWrite={mayWrite} />
+                            <Definition draft={draft} isNeeded={preview.saved?.problem != null} mayWrite={mayWrite} />
                         </div>
                     )}
                     <aside>
@@ -145,20 +147,6 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
 function Version({ keyspace, name, value }: { keyspace: string; name: string; value: string }) {
     const view = useLoaded(stop => describeFlag(keyspace, name, value, stop), [value]);
     return view.value === null ? <p class="none">{view.problem?.message ?? 'Reading …'}</p> : <Words of={view.value} />;
-}
-
-/** For what the form has no field for. */
-function Definition({ draft, text, isNeeded, mayWrite }: { draft: Draft; text: string | null; isNeeded: boolean; mayWrite: boolean }) {
-    const shown = draft.text ?? indented(text ?? '') ?? text ?? '';
-    const wasNeeded = useRef(isNeeded);
-    return (
-        <details open={wasNeeded.current}>
-            <summary>Definition as JSON</summary>
-            <textarea aria-label="Definition" value={shown} readOnly={!mayWrite} rows={Math.min(24, shown.split('\n').length + 1)}
-                spellcheck={false} autocapitalize="off"
-                onInput={event => draft.replace(toBase64(toBytes(event.currentTarget.value)), event.currentTarget.value)} />
-        </details>
-    );
 }
 
 function TryUser({ keyspace, id, draft }: { keyspace: string; id: KeyId; draft: Draft }) {

@@ -10,6 +10,7 @@ import { type Listed, listFlags, listSegments, shortName, type User } from '../f
 import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { count, many, zone } from '../format';
 import { Heading, NoRight } from '../frame';
+import { GitBadge, GitNotice } from '../keys/git';
 import { editableOf, mayEdit, type OpenKeyspace, readableIn } from '../keyspace';
 import { caveatOf, copiesOf, ringsOf, RingState, standingsOf } from '../live';
 import { useKept } from '../kept';
@@ -162,6 +163,7 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
             <tr class={isOpen ? 'open' : undefined}>
                 <th scope="row" class="long">
                     <a href={address}><ShownKey id={id} /></a>
+                    {flag.mark && <> <GitBadge /></>}
                     {view?.description && <small><Shown of={view.description} /></small>}
                 </th>
                 <td class="state">
@@ -190,7 +192,7 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                     </td>
                 ))}
                 {copies.length > 0
-                    ? <td class="urgent"><KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} /></td>
+                    ? <td class="urgent"><KillButton keyspace={keyspace} id={id} metadata={flag.mark} standings={standings} done={onKilled} /></td>
                     : <td class="change"><LastChange of={summary} /></td>}
                 {user !== null && <td class="outcome">
                     {view?.isSegment ? null : flag.result === null ? view && <span class="soft">another prefix</span> : <Outcome of={flag.result} />}
@@ -200,6 +202,7 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                 <tr class="inside">
                     <td colSpan={copies.length + (user === null ? 5 : 6)}>
                         <Failure problem={draft.problem} />
+                        {draft.isOpen && <GitNotice metadata={flag.mark} />}
                         {hasReview(draft)
                             ? <Review keyspace={keyspace} id={id} draft={draft} />
                             : killed !== null && <KilledNotice keyspace={keyspace.name} id={id} of={killed} standings={standings} />}
