@@ -8,7 +8,7 @@ namespace Quicksilver.Dashboard.Tests;
 /// </summary>
 public sealed class SteadyControlTests(Browser browser, SharedCluster own) : IClassFixture<SharedCluster>
 {
-    private const string Recorder = """
+    internal const string Recorder = """
         window.record = selector => {
             const places = new Map();
             window.moves = new Set();
