@@ -104,6 +104,9 @@ internal static class FeatureLevels
     /// <summary>The plan of a rollout may be strict. An older leader would drop that option from the state.</summary>
     public const int StrictRollouts = 9;
 
+    /// <summary>Apply stops the writers of a staged keyspace while an order waits that discards only listed keys.</summary>
+    public const int ListedDiscards = 9;
+
     /// <summary>The highest level that this build can apply.</summary>
     public const int Supported = 9;
 }

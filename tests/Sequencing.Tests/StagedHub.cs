@@ -54,11 +54,18 @@ internal sealed class StagedHub : IAsyncDisposable
         IdOf("flags.next") ?? HubStore.Flags,
         Mutation.Put(key, Encoding.UTF8.GetBytes(value), timeToLive: seconds is { } life ? TimeSpan.FromSeconds(life) : null));
 
-    private Revision Commit(KeyspaceId keyspace, Mutation mutation)
+    public CommitOutcome TryCommit(string keyspace, Mutation mutation) => TryCommit(IdOf(keyspace)!.Value, mutation);
+
+    private CommitOutcome TryCommit(KeyspaceId keyspace, Mutation mutation)
     {
         var command = new ByteWriter();
         CommandWriter.WriteTransaction(command, keyspace, new(Hub.Now, ++_numbers, 0), [], [mutation], default);
-        var outcome = Hub.ApplyOne(command.WrittenMemory);
+        return Hub.ApplyOne(command.WrittenMemory);
+    }
+
+    private Revision Commit(KeyspaceId keyspace, Mutation mutation)
+    {
+        var outcome = TryCommit(keyspace, mutation);
         Assert.True(outcome.IsSuccess, $"{outcome}");
         return outcome.Revision;
     }

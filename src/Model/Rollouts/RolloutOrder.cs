@@ -15,6 +15,12 @@ internal enum OrderKind
     Resume,
     Discard,
     Push,
+
+    /// <summary>
+    /// Discards a held change if exactly the listed keys are pending. It is a kind of its own because an older leader would ignore a new
+    /// property, and discard everything.
+    /// </summary>
+    DiscardListed,
 }
 
 /// <summary>What a node can still store before it refuses new data.</summary>
@@ -39,6 +45,9 @@ internal sealed record RolloutOrder(OrderKind Kind)
 
     /// <summary>Of <see cref="OrderKind.Set"/>: the fullest node that would get the copies, if the sender knows it.</summary>
     public NodeSpace? Space { get; init; }
+
+    /// <summary>Of <see cref="OrderKind.DiscardListed"/>.</summary>
+    public PendingList? Listed { get; init; }
 
     /// <summary>In which it was sent, so that a restored hub does not carry it out again. Version 0.3 sends none.</summary>
     public string? History { get; init; }

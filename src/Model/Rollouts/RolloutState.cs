@@ -267,6 +267,9 @@ internal sealed record RolloutState
     /// <summary>Why the keyspace is held. Null while a change that its writers have corrected is taken back.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Null unless the gate or an abort has caused the hold, and if an older leader has written the state.</summary>
+    public HoldCause? Cause { get; init; }
+
     /// <summary>What keeps the bake from running; null while it runs.</summary>
     public string? Waiting { get; init; }
 

@@ -9,16 +9,19 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
     /// <summary>By each of its names.</summary>
     private readonly ImmutableDictionary<string, StagedKeyspace> _staged;
 
-    private readonly ImmutableHashSet<string> _ordered;
+    /// <summary>The kinds of the orders that wait, by keyspace. Null for an order that cannot be read.</summary>
+    private readonly ImmutableDictionary<string, OrderKind?> _ordered;
 
-    private RolloutPolicy(ImmutableDictionary<string, StagedKeyspace> staged, ImmutableHashSet<string> ordered, TimeCorrections times) =>
+    private RolloutPolicy(
+        ImmutableDictionary<string, StagedKeyspace> staged, ImmutableDictionary<string, OrderKind?> ordered, TimeCorrections times) =>
         (_staged, _ordered, Corrections) = (staged, ordered, times);
 
     /// <inheritdoc/>
     public static KeyspaceName Keyspace => RolloutNames.Keyspace;
 
     /// <inheritdoc/>
-    public static RolloutPolicy Empty { get; } = new(ImmutableDictionary<string, StagedKeyspace>.Empty, [], TimeCorrections.None);
+    public static RolloutPolicy Empty { get; } =
+        new(ImmutableDictionary<string, StagedKeyspace>.Empty, ImmutableDictionary<string, OrderKind?>.Empty, TimeCorrections.None);
 
     /// <summary>Their row is in the same keyspace.</summary>
     public TimeCorrections Corrections { get; }
@@ -26,9 +29,11 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
     public IEnumerable<StagedKeyspace> Staged => _staged.Where(named => named.Key == named.Value.Name).Select(named => named.Value);
 
     /// <summary>The keyspaces that are staged, or have an order.</summary>
-    public IEnumerable<string> InUse => Staged.Select(staged => staged.Name).Union(_ordered);
+    public IEnumerable<string> InUse => Staged.Select(staged => staged.Name).Union(_ordered.Keys);
 
-    public bool HasOrder(string name) => _ordered.Contains(name);
+    public bool HasOrder(string name) => _ordered.ContainsKey(name);
+
+    public bool HasOrder(string name, OrderKind kind) => _ordered.GetValueOrDefault(name) == kind;
 
     /// <summary>The staged keyspace that a name belongs to: its own, that of its writers, or that of a ring. Null for any other.</summary>
     public StagedKeyspace? Find(string name) => _staged.IsEmpty ? null : _staged.GetValueOrDefault(name);
@@ -68,7 +73,7 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
 
         if (NameOf(key, RolloutNames.OrderSuffix) is { } ordered)
         {
-            return new(_staged, _ordered.Add(ordered), Corrections);
+            return new(_staged, _ordered.SetItem(ordered, RolloutOrder.Read(value)?.Kind), Corrections);
         }
 
         var without = WithDelete(key);

@@ -44,6 +44,9 @@ internal sealed class RolloutJudge(ApplyBatch batch)
         // These phases are short, and the writer tries again.
         var isClosed = staged.State is { Phase: RolloutPhase.Preparing, FormerRings: 0 }
             or { Phase: RolloutPhase.Discarding or RolloutPhase.Closing or RolloutPhase.Removing };
+
+        // The leader compares the pending keys with the list of that order, and no write may come between that and the discard.
+        isClosed |= batch.FeatureLevel >= FeatureLevels.ListedDiscards && Current.HasOrder(staged.Name, OrderKind.DiscardListed);
         return isClosed ? CommitOutcome.Overloaded(EntryApplier.RetryAfter) : null;
     }
 

@@ -227,8 +227,9 @@ internal sealed partial class RolloutDriver(
         var history = view.Position.History;
 
         var state = (stateRow.Found ? RolloutState.Read(stateRow.Row.Value) : null) ?? RolloutState.None;
+        var copies = new StoredCopies(view, clock);
         var facts = new RolloutFacts(
-            state, clock.Now.Value, history.ToString(), view.Position.Revision.Value, new StoredCopies(view, clock))
+            state, clock.Now.Value, history.ToString(), view.Position.Revision.Value, copies)
         {
             IsJustRestored = history.IsRestored && time.GetUtcNow() - history.RestoreTime < RecentRestore,
             FeatureLevel = view.Progress.FeatureLevel,
@@ -237,6 +238,7 @@ internal sealed partial class RolloutDriver(
             Order = orderRow.Found ? RolloutOrder.Read(orderRow.Row.Value) : null,
             NextSequence = SequenceOf(view, RolloutNames.Next(name)),
             Exists = keyspace => Find(view, keyspace) is not null,
+            WrittenAt = key => copies.RevisionOf(RolloutNames.Next(name), key),
             Evidence = _evidence,
         };
         return (rows, stateRow.Found ? stateRow.Row.Revision : Revision.None, facts);

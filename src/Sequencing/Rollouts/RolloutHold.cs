@@ -53,7 +53,7 @@ internal sealed class RolloutHold(string name)
     /// <param name="isRepeated">True if it repeats a part of the last change without an operator having said so.</param>
     public static RolloutState Release(RolloutState state, long now, bool isRepeated) => state with
     {
-        Reason = null, Rejected = null, NextSequence = Unseen, KeptUntil = now + KeepMilliseconds, Operations = null,
+        Reason = null, Cause = null, Rejected = null, NextSequence = Unseen, KeptUntil = now + KeepMilliseconds, Operations = null,
         Baselines = isRepeated ? state.Baselines : [.. state.Baselines.Select(one => one with { Running = [], Since = null })],
         FailedStarts = isRepeated ? state.FailedStarts : [],
     };

@@ -25,6 +25,9 @@ internal sealed record RolloutFacts(RolloutState State, long Now, string History
     /// <summary>Says whether a keyspace exists. Valid only during the decision.</summary>
     public Func<string, bool> Exists { get; init; } = static _ => false;
 
+    /// <summary>The revision of a key in the writers' keyspace, or 0 if it is absent. Valid only during the decision.</summary>
+    public Func<Key, long> WrittenAt { get; init; } = static _ => 0;
+
     /// <summary>Of the hub and all regions; null if the leader has none yet.</summary>
     public IReadOnlyList<RegionEvidence>? Evidence { get; init; }
 }

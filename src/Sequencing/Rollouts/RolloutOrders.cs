@@ -39,6 +39,7 @@ internal static class RolloutOrders
             _ when state.Phase == RolloutPhase.Off => $"Keyspace '{name}' is not staged. See 'qs rollout set'.",
             { Kind: OrderKind.Abort } when state.Phase == RolloutPhase.Idle && facts.NextSequence == state.NextSequence =>
                 $"No rollout of '{name}' is running. {Undo(name)}",
+            { Kind: OrderKind.DiscardListed } => ListedDiscard.RefusalOf(name, facts),
             { Kind: OrderKind.Off } when state.Ring > 0 => Running(name),
             { Kind: OrderKind.Next } when state.Plan!.IsFrozen == true =>
                 $"Keyspace '{name}' is frozen. Run 'qs rollout set {name} --freeze false' first.",

@@ -110,7 +110,7 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>The operator may have restored the hub to undo exactly what was about to happen, so nothing goes on by itself.</summary>
     private RolloutState Restore(RolloutFacts facts)
     {
-        var state = facts.State with { Push = null, Baselines = [], Operations = null, Doubts = null };
+        var state = facts.State with { Push = null, Baselines = [], Operations = null, Doubts = null, Cause = null };
         if (facts.OrderRevision != 0 && facts.Order?.History != facts.History)
         {
             state = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.Outdated };
@@ -139,19 +139,22 @@ internal sealed class RolloutStateMachine(string name)
             OrderKind.Off or OrderKind.Abort when state.IsGrowing => RolloutPhases.GiveUp(state, null),
             OrderKind.Off when state.IsSettled => state with { Phase = RolloutPhase.Closing },
             OrderKind.Abort when state.Phase == RolloutPhase.Idle =>
-                TakeBack(facts, "it was aborted before any ring had the latest writes"),
-            OrderKind.Abort when state.Phase != RolloutPhase.Held || state.IsHeldByGate => TakeBack(facts, "it was aborted by an operator"),
+                Abort(facts, "it was aborted before any ring had the latest writes"),
+            OrderKind.Abort when state.Phase != RolloutPhase.Held || state.IsHeldByGate => Abort(facts, "it was aborted by an operator"),
             OrderKind.Next when state.Phase == RolloutPhase.Baking => Advance(facts),
             OrderKind.Next or OrderKind.Resume when state.Phase == RolloutPhase.Held =>
                 RolloutHold.Release(state, facts.Now, isRepeated: false) with
                 {
                     Phase = RolloutPhase.Idle, InParts = order.InParts, Restarts = null,
                 },
-            OrderKind.Discard => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
+            OrderKind.Discard or OrderKind.DiscardListed => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
             OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision) },
             _ => state,
         };
     }
+
+    private RolloutState Abort(RolloutFacts facts, string reason) =>
+        TakeBack(facts, reason) with { Cause = new(facts.State.Cause?.Ring ?? facts.State.Ring) { AbortOrder = facts.OrderRevision } };
 
     private RolloutState Set(RolloutFacts facts, RolloutPlan plan)
     {
@@ -195,7 +198,11 @@ internal sealed class RolloutStateMachine(string name)
         if (outcome is RolloutGate.Outcome.Abort or RolloutGate.Outcome.Collapse)
         {
             var rejected = change.Reject(facts.Copies, _gate!.Keep(ofAll: false));
-            return TakeBack(facts, reason) with { Rejected = rejected with { HasCollapsed = outcome == RolloutGate.Outcome.Collapse } };
+            return TakeBack(facts, reason) with
+            {
+                Rejected = rejected with { HasCollapsed = outcome == RolloutGate.Outcome.Collapse },
+                Cause = new(state.Ring) { Readers = _gate.FailedReaders },
+            };
         }
 
         if (change.IsCorrected(facts, isExact: outcome == RolloutGate.Outcome.Advance))

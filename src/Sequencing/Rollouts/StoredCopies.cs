@@ -29,6 +29,13 @@ internal sealed class StoredCopies(View view, ILogClock clock) : IStagedCopies
             : ContentHash.Of(found.Row.Value, found.Row.Metadata);
     }
 
+    /// <summary>0 if the key is absent.</summary>
+    public long RevisionOf(string copy, Key key)
+    {
+        using var found = view.Get(IdOf(copy), key.Span);
+        return found.Found ? found.Row.Revision.Value : 0;
+    }
+
     public long SizeOf(string copy) => SnapshotSelection.BytesOf(view, IdOf(copy));
 
     private KeyspaceDifference Between(string one, string other) =>

@@ -118,6 +118,9 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
             : null;
     }
 
+    /// <summary>Null if no instance is affected, as after a start that has not ended.</summary>
+    public FailedReaders? DescribeAffected() => Affected > 0 ? new(name, Affected, Size, _example, region.Region) : null;
+
     /// <param name="excused">How many instances had this problem before the change.</param>
     private void Add(ReaderTrouble trouble, int excused, bool isKept)
     {

@@ -34,6 +34,9 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     public string? Failure { get; private set; }
 
+    /// <summary>Null unless readers are the cause of <see cref="Failure"/>.</summary>
+    public FailedReaders? FailedReaders { get; private set; }
+
     /// <summary>What the ring waits for, or null.</summary>
     public string? Waiting { get; private set; }
 
@@ -52,6 +55,8 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         var isKnown = regions.TrueForAll(region => region.Lack is null || region.IsDark);
         var hurt = all.Exists(one => one.Affected > 0) ? all.GroupBy(one => one.Name).ToList() : [];
         Failure = all.Select(one => one.Failure(ring)).Concat(hurt.Select(one => FailureOf(one, isKnown, now))).FirstOrDefault(IsGiven);
+        FailedReaders = Failure is null ? null : all.Find(one => one.Failure(ring) is not null)?.DescribeAffected()
+            ?? hurt.Where(one => FailureOf(one, isKnown, now) is not null).Select(DescribeAffected).FirstOrDefault();
 
         var mayLack = ring > 1 && regions.Count(region => region.IsDark) <= regions.Count * UndecidedPercent / 100;
         Waiting = regions.Select(region => region.Doubt ?? ((region.IsDark ? mayLack : region.HasPassed) ? null : region.Lack))
@@ -168,6 +173,11 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
                 ? $"{worst.Label}{affected} of {size} readers of ring {ring} failed{worst.Example}"
                 : null;
     }
+
+    private static FailedReaders? DescribeAffected(IEnumerable<ApplicationFinding> application) =>
+        application.MaxBy(one => one.Affected)?.DescribeAffected() is { } worst
+            ? new(worst.Application, application.Sum(one => (long)one.Affected), application.Sum(one => (long)one.Size), worst.Problem)
+            : null;
 
     private string? MissingWitness(List<RegionBake> regions)
     {

@@ -34,6 +34,9 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     public List<FailedStart> FailedStarts =>
         [.. _rings.SelectMany(ring => ring.FailedStarts), .. state.FailedStarts.Where(one => one.Ring > state.Ring)];
 
+    /// <summary>The readers because of which the change must be taken back, or null.</summary>
+    public FailedReaders? FailedReaders => _rings.Find(ring => ring.Failure is not null)?.FailedReaders;
+
     /// <summary>True while it is not known whether an instance can start with the change.</summary>
     public bool HasOpenStart => _rings.Exists(ring => ring.HasOpenStart);
 

@@ -8,7 +8,8 @@ internal sealed class SteeringSimulation(int seed, TextWriter? story = null)
 {
     private const string Switch = "switch", Mode = "mode";
 
-    private static readonly OrderKind[] Kinds = [.. Enum.GetValues<OrderKind>(), OrderKind.Set, OrderKind.Resume, OrderKind.Resume];
+    private static readonly OrderKind[] Kinds =
+        [.. Enum.GetValues<OrderKind>().Except([OrderKind.DiscardListed]), OrderKind.Set, OrderKind.Resume, OrderKind.Resume];
 
     private readonly Random _random = new(seed);
     private readonly FleetHub _hub = new(ImmutableDictionary<string, int>.Empty.Add(Switch, 1).Add(Mode, 1));

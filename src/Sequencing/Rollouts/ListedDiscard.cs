@@ -1,0 +1,39 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>
+/// Checks an order of the kind <see cref="OrderKind.DiscardListed"/>. Invariant: <see cref="RolloutJudge"/> admits no writer from the
+/// revision of the order until the order is refused or the discard has ended, so no write comes between this check and the discard.
+/// </summary>
+internal static class ListedDiscard
+{
+    /// <summary>Null if the order can be carried out.</summary>
+    public static string? RefusalOf(string name, RolloutFacts facts)
+    {
+        if (facts.FeatureLevel < FeatureLevels.ListedDiscards)
+        {
+            return $"Not all members of the hub may be able to check the list yet. Run 'qs hub upgrade', or 'qs rollout discard {name}'.";
+        }
+
+        if (facts.State.Phase != RolloutPhase.Held)
+        {
+            return $"Nothing was discarded, because keyspace '{name}' is no longer held.";
+        }
+
+        return facts.Order!.Listed is { Count: >= 0 and <= PendingList.MaxKeys } listed && Matches(name, facts, listed)
+            ? null
+            : "Nothing was discarded, because a pending key has changed or is not in the list.";
+    }
+
+    private static bool Matches(string name, RolloutFacts facts, PendingList listed)
+    {
+        var (copies, next) = (facts.Copies, RolloutNames.Next(name));
+        var pending = copies.Compare(next, name, listed.Count + 1).Select(key => (Key: key, Revision: facts.WrittenAt(key))).ToList();
+
+        // Only the hub knows exactly whether a time to live differs, so such keys are checked by their number and their revisions.
+        var changed = pending.Where(one => copies.HashOf(next, one.Key) != copies.HashOf(name, one.Key));
+        return pending.Count <= listed.Count && pending.TrueForAll(one => one.Revision <= listed.Seen)
+            && PendingList.DigestOf(changed) == listed.Digest;
+    }
+}
