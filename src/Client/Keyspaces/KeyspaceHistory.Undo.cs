@@ -68,7 +68,10 @@ internal sealed partial class KeyspaceHistory
         : await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
-    public async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, CancellationToken cancellation)
+    public ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, CancellationToken cancellation) =>
+        UndoAsync(plan, inParts, static (_, commit) => commit(), cancellation);
+
+    internal async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, UndoCommit around, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(plan);
         var done = new UndoResult(CommitStatus.Unchanged, 0, 0, plan.Seen);
@@ -76,7 +79,7 @@ internal sealed partial class KeyspaceHistory
         {
             await foreach (var part in PrepareAsync(plan, inParts, cancellation).ConfigureAwait(false))
             {
-                done = await CommitAsync(done, part, plan.OverrideGuard, cancellation).ConfigureAwait(false);
+                done = await CommitAsync(done, part, plan.OverrideGuard, around, cancellation).ConfigureAwait(false);
                 if (done.Status == CommitStatus.ConditionFailed)
                 {
                     break;
@@ -178,7 +181,8 @@ internal sealed partial class KeyspaceHistory
         }
     }
 
-    private async ValueTask<UndoResult> CommitAsync(UndoResult before, List<Prepared> part, bool overrideGuard, CancellationToken cancellation)
+    private async ValueTask<UndoResult> CommitAsync(
+        UndoResult before, List<Prepared> part, bool overrideGuard, UndoCommit around, CancellationToken cancellation)
     {
         // Large values are uploaded only now, when it is known that all fits.
         var mutations = new List<Mutation>(part.Count);
@@ -187,9 +191,9 @@ internal sealed partial class KeyspaceHistory
             mutations.AddRange(await Task.WhenAll(steps.Select(step => UploadAsync(step, cancellation).AsTask())).ConfigureAwait(false));
         }
 
-        var committed = await keyspace.CommitAsync(
+        var committed = await around(mutations, () => keyspace.CommitAsync(
             [.. part.Select(next => Condition.RevisionIs(next.Step.Key, next.Step.IsThere ? next.Step.ChangedAt : Revision.None))],
-            mutations, new() { SkipUnchanged = true, OverrideGuard = overrideGuard }, "Plan the undo again: it does what is left.", cancellation).ConfigureAwait(false);
+            mutations, new() { SkipUnchanged = true, OverrideGuard = overrideGuard }, "Plan the undo again: it does what is left.", cancellation)).ConfigureAwait(false);
         return committed.Status switch
         {
             CommitStatus.ConditionFailed => before with { Status = CommitStatus.ConditionFailed, Changed = part[committed.FailedCondition].Step.Key },
