@@ -27,6 +27,9 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     /// <inheritdoc/>
     public IKeyspace Keyspace(string name) => new LoggedKeyspace(client.Keyspace(name), this);
 
+    /// <summary>The engine of undo. Its caller logs each transaction with <see cref="RunAsync"/>.</summary>
+    public KeyspaceHistory HistoryOf(string keyspace) => (KeyspaceHistory)client.Keyspace(keyspace).History;
+
     /// <summary>The past of a keyspace, with the names of those who made changes here.</summary>
     public IKeyspaceHistory Name(IKeyspaceHistory history) => new NamedHistory(history, this);
 

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>The past of a keyspace, with the names of those who changed something here. Its undo is not logged: nobody makes one here.</summary>
+/// <summary>The past of a keyspace, with the names of those who changed something here. Its undo is not logged: use <see cref="UndoRun"/>.</summary>
 internal sealed class NamedHistory(IKeyspaceHistory history, LoggedClient client) : IKeyspaceHistory
 {
     private KeyVersion Name(KeyVersion version) => version.Principal is null ? version with { Principal = client.AuthorOf(version.Revision) } : version;

@@ -8,9 +8,9 @@ namespace Quicksilver.Dashboard;
 
 /// <summary>
 /// <c>GET /api/audit</c>: the answer of <c>/v1?history</c>, limited to a period and to parts of names. It reads as the caller.
-/// The log has no index, so one answer looks at a bounded part of it.
+/// The log has no index, so one answer looks at a bounded part of it. With <c>rows</c>, it answers with <see cref="AuditRows"/>.
 /// </summary>
-internal sealed class AuditSearch(ClusterClients clients) : IRoutes
+internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summaries, DashboardOptions options) : IRoutes
 {
     private const int PageSize = 500;
     private const int MaxPages = 20;
@@ -30,14 +30,26 @@ internal sealed class AuditSearch(ClusterClients clients) : IRoutes
             asked.Text("by") ?? "", asked.Text("key") ?? "", TimeOf(asked, "from") ?? DateTimeOffset.MinValue,
             TimeOf(asked, "until") ?? DateTimeOffset.MaxValue, asked.Number("limit", 50, PageSize), asked.Flag("allChanges"));
         var filter = new AuditFilter { Keyspace = asked.Text("keyspace"), Before = asked.Revision("before") };
+        var (asRows, withSteps) = (asked.Flag("rows"), asked.Flag("steps"));
         asked.ThrowIfUnknown();
         var client = await clients.OpenAsync(call.Context, asked.Session(), writes: 0).ConfigureAwait(false);
-        var page = await search.RunAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false);
+        var end = filter.Before ?? await search.FindEndAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false);
+        filter = filter with { Before = end, Limit = search.Limit };
+        var rows = new AuditRows(call.Context, client, summaries, options);
+        var (page, groups) = asRows
+            ? await rows.ReadAsync(filter, search.From, search.Narrow, withSteps).ConfigureAwait(false)
+            : (await search.RunAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false), []);
         await call.WriteAsync(JsonText.Of(json =>
         {
             json.WriteStartArray("revisions");
             page.Entries.ToList().ForEach(entry => JsonAnswers.Write(json, entry));
             json.WriteEndArray();
+            if (asRows)
+            {
+                json.WritePropertyName("groups");
+                json.WriteRawValue(PageQuery.ToJson(groups));
+            }
+
             json.WriteFigure("before", page.Next?.Value);
             json.WriteFigure("retainedFrom", page.RetainedFrom?.Value);
         })).ConfigureAwait(false);
@@ -55,7 +67,6 @@ internal sealed class AuditSearch(ClusterClients clients) : IRoutes
             var isFiltered = By != "" || Key != "" || Until != DateTimeOffset.MaxValue;
             filter = filter with
             {
-                Before = filter.Before ?? await FindEndAsync(catalog, filter, cancellation).ConfigureAwait(false),
                 Limit = isFiltered ? PageSize : Limit + 1, WithAllKeys = WithAllChanges || Key != "",
             };
             var (found, changes) = (new List<AuditEntry>(), 0);
@@ -86,11 +97,12 @@ internal sealed class AuditSearch(ClusterClients clients) : IRoutes
         }
 
         /// <summary>With only the changes of the wanted keys; null if it does not match.</summary>
-        private AuditEntry? Narrow(AuditEntry entry)
+        public AuditEntry? Narrow(AuditEntry entry)
         {
             var isByWanted = Author.Shown(entry.Principal ?? "").Contains(Author.Shown(By), StringComparison.OrdinalIgnoreCase)
                 || Author.Matches(Encoding.UTF8.GetBytes(entry.Principal ?? ""), Encoding.UTF8.GetBytes(By));
-            var changes = entry.Changes.Where(change => Encoding.UTF8.GetString(change.Key.Span).Contains(Key, StringComparison.OrdinalIgnoreCase))
+            var changes = entry.Changes
+                .Where(change => Key == "" || Encoding.UTF8.GetString(change.Key.Span).Contains(Key, StringComparison.OrdinalIgnoreCase))
                 .ToList();
             return entry.CommittedAt >= Until || !isByWanted || changes is [] ? null : entry with
             {
@@ -99,7 +111,7 @@ internal sealed class AuditSearch(ClusterClients clients) : IRoutes
         }
 
         /// <summary>A binary search. Invariant: all changes from the result on are after the period. Null for the end of the log.</summary>
-        private async Task<Revision?> FindEndAsync(ICatalog catalog, AuditFilter filter, CancellationToken cancellation)
+        public async Task<Revision?> FindEndAsync(ICatalog catalog, AuditFilter filter, CancellationToken cancellation)
         {
             Revision? end = null;
             for (var low = 0L; Until != DateTimeOffset.MaxValue && !(end?.Value - low <= PageSize);)

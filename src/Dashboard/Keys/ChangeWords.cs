@@ -46,7 +46,7 @@ internal sealed record ChangeWords(string Verb, bool IsFlag, string? Description
                 { Kind: OrderKind.Abort } => "take the change back, and hold the keyspace",
                 { Kind: OrderKind.Next } => "skip the bake of a ring",
                 { Kind: OrderKind.Resume } => "end the hold",
-                { Kind: OrderKind.Discard } => "discard the change",
+                { Kind: OrderKind.Discard or OrderKind.DiscardListed } => "discard the change",
                 _ => null,
             };
         return new(row is null ? "deleted" : "set", false, null, text is null ? [] : [new("", null, text)], 0);

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/abort</c>, <c>/resume</c> and <c>/next</c>.</summary>
+/// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/abort</c>, <c>/resume</c>, <c>/discard</c> and <c>/next</c>.</summary>
 internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeProvider time) : IRoutes
 {
     public IEnumerable<Route> Routes =>
@@ -19,12 +19,20 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
     {
         RolloutPhase.Copying => ["abort"],
         RolloutPhase.Baking => state.Plan!.IsFrozen == true ? ["abort"] : ["abort", "next"],
-        RolloutPhase.Held => ["resume"],
+        RolloutPhase.Held => ["discard", "resume"],
         _ => [],
     };
 
     /// <summary>The page sends it with <c>next</c>, so that a user skips only the bake that they have seen.</summary>
     public static string NameOf(RingStep step) => $"{step.Began}/{step.Revision}";
+
+    /// <summary>The page sends it with <c>discard</c>, so that a user discards only the keys that they have seen.</summary>
+    public static string NameOf(PendingList list) => $"{list.Count}/{list.Seen}/{list.Digest}";
+
+    private static PendingList ParseList(string? name) =>
+        name?.Split('/') is [var keys, var revision, var digest] && int.TryParse(keys, out var count) && long.TryParse(revision, out var seen)
+            ? new(count, seen, digest)
+            : throw new BadRequestException("'listed' must be what the list of pending keys has returned.");
 
     /// <summary>Returns when the hub has carried the order out.</summary>
     public async Task RunAsync(HttpContext context, string keyspace, string what, string by)
@@ -33,12 +41,13 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
         {
             "abort" => OrderKind.Abort,
             "resume" => OrderKind.Resume,
+            "discard" => OrderKind.DiscardListed,
             "next" => OrderKind.Next,
             _ => throw new BadRequestException($"There is no change '{what}'.", StatusCodes.Status404NotFound),
         };
         var name = KeyspaceName.Parse(keyspace).Value;
-        var (again, step) = await JsonBody.ReadAsync(context, fields => (fields.Text("confirm"), fields.Text("step")))
-            .ConfigureAwait(false);
+        var (again, step, listed) = await JsonBody
+            .ReadAsync(context, fields => (fields.Text("confirm"), fields.Text("step"), fields.Text("listed"))).ConfigureAwait(false);
         if (again != name)
         {
             throw new BadRequestException($"'confirm' is not '{name}'. Type the name of the keyspace again to do this.");
@@ -46,8 +55,12 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
 
         var rollouts = new RolloutClient(await clients.OpenAsync(context, null, writes: 1).ConfigureAwait(false));
         var state = await rollouts.ReadAsync(name, ReadOptions.Linearizable, context.RequestAborted).ConfigureAwait(false);
-        var order = new RolloutOrder(kind) { Step = state.Steps.FirstOrDefault(one => NameOf(one) == step) };
-        var change = new UserChange(by, $"rollout {what}", name, [], null);
+        var order = new RolloutOrder(kind)
+        {
+            Step = state.Steps.FirstOrDefault(one => NameOf(one) == step),
+            Listed = kind == OrderKind.DiscardListed ? ParseList(listed) : null,
+        };
+        var change = new UserChange(by, $"rollout {what}", name, [], order.Listed is { } list ? $"{list.Count} listed keys" : null);
 
         // The hub would take a late abort as a hold, and the user would believe that the change was taken back.
         var refusal = OrdersFor(state).Contains(what)

@@ -6,20 +6,28 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Shows rollouts: <c>GET /api/rollouts</c>, <c>/KEYSPACE</c>, <c>/KEYSPACE/difference</c> and <c>/KEYSPACE/staging</c>.</summary>
+/// <summary>Shows rollouts: <c>GET /api/rollouts</c>, <c>/KEYSPACE</c>, and below that <c>/difference</c>, <c>/pending</c> and <c>/staging</c>.</summary>
 internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries summaries, TimeProvider time) : IRoutes
 {
     public IEnumerable<Route> Routes =>
         [Route.Json("/api/rollouts/*", AdminOperation.Connect, call => AnswerAsync(call.Context, call.Target.Keyspace, call.Rest))];
 
-    private const int MaxDifferences = 100;
+    private const int MaxDifferences = 100, MaxRejected = 20;
     private const int MaxShownBytes = 32 * 1024;
 
     /// <param name="Value">Null if it is too long to show.</param>
     private sealed record Side(int Length, byte[]? Value);
 
     /// <param name="HasStarted">Whether the first ring has it. Otherwise it waits for another rollout.</param>
-    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After, ChangeWords Words, bool HasStarted);
+    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After, ChangeWords Words, bool HasStarted)
+    {
+        public string? By { get; init; }
+
+        public DateTimeOffset? At { get; init; }
+
+        /// <summary>Whether it was written after the latest rollout started, and so is not part of a change that was taken back.</summary>
+        public bool IsLater { get; init; }
+    }
 
     /// <summary>Null for an unknown route.</summary>
     public async Task<object?> AnswerAsync(HttpContext context, string? keyspace, string? route)
@@ -37,6 +45,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         {
             null => Describe(staged ?? throw RolloutClient.NotStaged(name)),
             "difference" => await CompareAsync(context, client, staged ?? throw RolloutClient.NotStaged(name)).ConfigureAwait(false),
+            "pending" => await PendingOf(context, client, staged ?? throw RolloutClient.NotStaged(name)).ListAsync().ConfigureAwait(false),
             "staging" => new { Staged = staged?.Name },
             _ => null,
         };
@@ -56,7 +65,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         return new { Rollouts = all };
     }
 
-    private static long WallTime(KeyspaceSummary keyspace, long time) =>
+    public static long WallTime(KeyspaceSummary keyspace, long time) =>
         TimeCorrections.Parse(keyspace.Corrections).ToWall(new(time)).Value;
 
     /// <summary>Null as for <see cref="KeyspaceSummaries.StateOf"/>.</summary>
@@ -68,9 +77,11 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         IsHeld = state.Reason is not null,
         Phase = JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"),
         Text = RolloutWords.Describe(state),
+        state.Reason,
+        Cause = state.Reason is null ? null : state.Cause,
         IsWaiting = state.Waiting is not null,
         state.IsInDoubt,
-        Doubts = RolloutResult.OfLatest(state).Doubts.Select(one => new { Text = RolloutWords.Describe(one), one.IsHarm }),
+        Doubts = RolloutResult.OfLatest(state).Doubts.Select(one => new { Text = RolloutWords.Describe(one), one.IsHarm, one.Ring }),
         NeedsDecision = state.AwaitsDecision,
         IsStrict = state.Plan!.IsStrict == true,
         HasCollapsed = state.Rejected is { HasCollapsed: true },
@@ -78,6 +89,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         {
             one.Ring, one.Application, one.Operation, one.Before, one.WithChange, one.Elsewhere, one.Points,
             Verdict = RolloutWords.Describe(one),
+            IsCause = one.Verdict == OperationVerdict.Broken || (one.Doubt == DoubtKind.Collapsed && state.Rejected?.HasCollapsed == true),
             IsWorse = one.Verdict > OperationVerdict.Usual || one.Doubt is not null,
         }),
         BakeSeconds = state.Plan.Bake.TotalSeconds,
@@ -102,20 +114,31 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         Version = $"{state.Source}/{state.Finished}/{state.Order}/{state.IsSettled}/{state.Ring > 0}",
     };
 
-    /// <summary>The first readable keys in which the keyspace of the writers differs from the stable copy.</summary>
+    private static PendingKeys PendingOf(HttpContext context, IQuicksilverClient client, KeyspaceSummary staged) =>
+        new(client, staged, KeyspaceSummaries.StateOf(staged) ?? throw RolloutClient.NotStaged(staged.Name), context.RequestAborted);
+
+    /// <summary>The first readable keys in which the keyspace of the writers differs from the stable copy. Rejected keys come first.</summary>
     private async Task<object> CompareAsync(HttpContext context, IQuicksilverClient client, KeyspaceSummary staged)
     {
         var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(new($"{context.Request.Query["zone"]}", 0)));
         var first = client.Keyspace(RolloutNames.Ring(staged.Name, 1));
-        var found = await staged.Readable.ToAsyncEnumerable()
-            .SelectMany(prefix => new RolloutClient(client) { Prefix = prefix.Memory }
-                .CompareAsync(RolloutNames.Stable(staged.Name), RolloutNames.Next(staged.Name), context.RequestAborted))
+        var pending = PendingOf(context, client, staged);
+        var rejected = await pending.ReadRejectedAsync(MaxRejected).ConfigureAwait(false);
+        var found = await rejected.ToAsyncEnumerable().Concat(pending.CompareAsync()).DistinctBy(one => one.Key)
             .Select(async (KeyDifference one, CancellationToken stop) => new Difference(
                 one.Key.Memory, SideOf(one.Before), SideOf(one.After), ChangeWords.Of(one, now, zone),
                 RolloutClient.HashOf(one.After)
                     == RolloutClient.HashOf(await first.GetAsync(one.Key, PageQuery.SmallValues, stop).ConfigureAwait(false))))
             .Take(MaxDifferences + 1).ToListAsync(context.RequestAborted).ConfigureAwait(false);
-        return new { Differences = found.Take(MaxDifferences), HasMore = found.Count > MaxDifferences };
+        var writes = await pending.FindWritesAsync(found.Select(one => Key.From(one.Key.Span))).ConfigureAwait(false);
+        var source = KeyspaceSummaries.StateOf(staged)!.Source;
+        var named = found.Take(MaxDifferences).Select(one => writes.Find(Key.From(one.Key.Span)) is { } write
+            ? one with { By = write.Principal, At = write.CommittedAt, IsLater = write.Revision.Value > source }
+            : one);
+        return new
+        {
+            Differences = named, HasMore = found.Count > MaxDifferences, AbortedBy = await pending.FindAborterAsync().ConfigureAwait(false),
+        };
     }
 
     private static Side? SideOf(Entry? entry) =>

@@ -24,6 +24,8 @@ public sealed class CompanySite : IAsyncLifetime
 
     internal Uri Root => new(_site!.Entry, "/");
 
+    internal IReadOnlyCollection<string> Log => _site!.Log;
+
     public async ValueTask InitializeAsync()
     {
         await Cluster.InitializeAsync();

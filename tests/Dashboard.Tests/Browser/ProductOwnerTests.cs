@@ -6,7 +6,8 @@ namespace Quicksilver.Dashboard.Tests;
 /// Goal: a person finds what they may use, is offered only what they may do, and is never told that a flag is live before it is.
 /// Method: stories in a real browser, with a secured cluster and a real sign-in.
 /// </summary>
-public sealed class ProductOwnerTests(CompanySite company, Browser browser) : IClassFixture<CompanySite>
+[Collection(nameof(CompanySite))]
+public sealed class ProductOwnerTests(CompanySite company, Browser browser)
 {
     [Fact]
     public async Task The_owner_of_a_prefix_lands_on_their_flags_and_is_offered_only_what_they_may_do()
@@ -83,8 +84,8 @@ public sealed class ProductOwnerTests(CompanySite company, Browser browser) : IC
 
         await page.ClickAsync("Rollout");
         await page.SeeAsync("On for everybody. → On for 20 % of all users.");
-        await page.SeeAsync("waits for the next rollout");
-        Assert.DoesNotMatch("invoices|Resume|aborted", await page.TextAsync());
+        await page.SeeAsync("A change was stopped");
+        Assert.DoesNotMatch("invoices|Resume|Discard|[Aa]borted", await page.TextAsync());
         await company.QsAsync(CompanySite.LetProductSteer);
         await page.GoAsync("/keyspaces/features/flags");
         await page.SeeAsync("Changes do not reach 1 region");

@@ -34,7 +34,7 @@ public sealed class RequestPageTests(Browser browser, SharedCluster own) : IClas
         await page.CheckLayoutsAsync("rollout-doubt");
 
         Assert.Equal(4, (await own.Cluster.QsAsync("hub", "rollout", "wait", "shop")).ExitCode);
-        await Task.WhenAll(page.SeeAsync("Held, because"), page.SeeAsync("broken"));
+        await Task.WhenAll(page.SeeAsync($"{Checkout} failed in shop"), page.SeeAsync("broken"));
         await page.CheckLayoutsAsync("rollout-held");
 
         Volatile.Write(ref failing, 0);

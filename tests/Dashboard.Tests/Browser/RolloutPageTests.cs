@@ -31,13 +31,13 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         await page.SeeAsync("The changes of a staged keyspace");
         await page.SeeAsync("Ring 1 of 2 has the change");
         await page.ClickAsync("prices");
-        await Task.WhenAll(page.SeeAsync("unhealthy: <u>too cheap</u>"), page.SeeAsync("0 of 1 healthy"), page.SeeAsync("<b>free</b>"));
+        await Task.WhenAll(page.SeeAsync("<u>too cheap</u>"), page.SeeAsync("0 of 1 healthy"), page.SeeAsync("<b>free</b>"));
         await OrderAsync("Abort", "Take the change back");
-        await page.SeeAsync("Held, because it was aborted by an operator");
-        await OrderAsync("Resume", "End the hold");
-        await page.MissAsync("Held, because");
+        await page.SeeAsync("Aborted by operator");
+        await OrderAsync("Resume and send it out again", "Send the change out again");
+        await page.MissAsync("Aborted by");
         await page.ClickAsync("All readers");
-        await Task.WhenAll(page.SeeAsync("1 instance: 0 healthy"), page.SeeAsync("<i>shop-1</i>"));
+        await Task.WhenAll(page.SeeAsync("Healthy\n0 of 1"), page.SeeAsync("<i>shop-1</i>"));
         await page.EndAsync();
 
         async Task SaveAsync()
@@ -53,6 +53,27 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
             await page.ClickAsync(action);
             await page.MissAsync("to confirm");
         }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_hold_by_the_gate_shows_the_rejected_key_first_and_the_readers_that_failed()
+    {
+        await StageAsync("gated");
+        await ReportAsync("gated", "till@1", "");
+        await using var client = own.Cluster.Connect("hub");
+        await client.Keyspace("gated.next").PutAsync("tea", "free", cancellation: Stop);
+        await using var site = await EnterAsync(mayWrite: true);
+        await WaitForBakeAsync(site, "gated", ring: 1);
+        await client.Keyspace("gated.next").PutAsync("coffee", "unrelated", cancellation: Stop);
+        await ReportAsync("gated", "till@1", "<u>no price</u>");
+
+        var page = await browser.EnterAsync(site, "/rollouts");
+        await page.SeeAsync("Readers of till failed");
+        await page.ClickAsync("gated");
+        await page.SeeAsync("and 1 more pending");
+        Assert.Matches(
+            "(?s)three euros → free.*1 of 1.*eu.*<u>no price</u>", (await page.RunAsync("document.querySelector('.hold').innerText")).GetString());
+        await page.EndAsync();
     }
 
     [Fact]
@@ -189,7 +210,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         seen => (seen.GetProperty("phase").GetString(), seen.GetProperty("ring").GetInt32()) == ("baking", ring),
         $"the bake of ring {ring}");
 
-    /// <summary>As an instance in region eu that was never healthy, and so aborts nothing.</summary>
+    /// <summary>As an instance in region eu, healthy if the problem is empty. One that was never healthy aborts nothing.</summary>
     private async Task ReportAsync(string keyspace, string name, string problem)
     {
         await own.Cluster.LevelAsync("eu", Stop);
@@ -200,7 +221,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         line = line is "" ? await events.ReadLineAsync(Stop) : line;
         var cursor = JsonDocument.Parse(line!).RootElement.GetProperty("cursor").GetString();
         using var answer = await http.PostAsJsonAsync(
-            new Uri($"{address}:report"), new { id = "1", name, cursor, healthy = false, problem }, Stop);
+            new Uri($"{address}:report"), new { id = "1", name, cursor, healthy = problem == "", problem }, Stop);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Stop));
     }
 }

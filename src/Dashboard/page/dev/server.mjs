@@ -6,7 +6,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { createServer, request as send } from 'node:http';
 import { Cluster, trend } from './cluster.mjs';
 import { Keys } from './keys.mjs';
-import { readers, rollouts } from './rollouts.mjs';
+import { auditRows, readers, rollouts, undoPreview } from './rollouts.mjs';
 
 const { REGIONS = 3, NODES = 2, TROUBLE = '', READONLY = '', PORT = 8090, DASHBOARD } = process.env;
 const cluster = new Cluster(Number(REGIONS), Number(NODES), TROUBLE !== '');
@@ -89,6 +89,7 @@ async function api(request, response, url, path, body) {
         const describe = name => ({
             name, source: name, readable: [''], writable: READONLY === '' ? [''] : [], mayDelete: READONLY === '',
             rollout: rollouts().rollouts.find(one => one.name === name) ?? null, contents: null,
+            ...name === 'site-settings' && { source: `${name}.next`, isStaged: true, seesRings: true },
         });
         return json(response, path[2] !== undefined ? { keyspace: describe(path[2]), reach: [] }
             : { keyspaces: keys.list(url.searchParams).keyspaces.map(one => describe(one.name)), next: null, mayCreate: READONLY === '' });
@@ -113,7 +114,10 @@ async function api(request, response, url, path, body) {
             mayWrite: READONLY === '', version: '0.1.0', cluster: cluster.uuid,
             clusterName: 'in memory', connection: {}, usesToken: false, developmentNodes: [],
         });
-        case 'audit': return json(response, { before: null, ...keys.audit(url.searchParams) });
+        case 'audit': return json(response, auditRows(keys.audit(url.searchParams), READONLY === ''));
+        case 'undo': return path[3] === 'run'
+            ? refuse(response, 409, 'Refused', 'Only the real dashboard undoes changes.')
+            : json(response, undoPreview(path[2], JSON.parse(body)));
         case 'overview': return overview(response, url);
         case 'regions': return json(response, path[3] === undefined ? cluster.nodesOf(path[2]) : trend());
         case 'everywhere': return everywhere(response, path);

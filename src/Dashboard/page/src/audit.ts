@@ -1,6 +1,6 @@
-// The entries of the audit: which keyspace each belongs to, and its words. They come after the list, which does not wait for values.
+// The entries of the audit: which keyspace each belongs to, and its words.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { get, me, Problem, query } from './api';
+import { get, pause, Problem, query } from './api';
 import { base64Of, field, idOf, type KeyId } from './bytes';
 import type { ChangeWords } from './changes';
 import { viewer } from './flags/routes';
@@ -11,6 +11,9 @@ export const maxChanges = 3;
 
 /** Of one request. */
 const maxAsked = 100;
+
+/** How long rows wait for their words. Finding earlier values in a long log can take longer. */
+const patienceSeconds = 2;
 
 export type Change = Record<string, unknown> & { keyspace?: string };
 
@@ -33,9 +36,44 @@ export interface Part {
     retainedFrom: number | null;
 }
 
-export function readAudit(filter: Partial<Filter>, before: number | null, limit: number, allChanges: boolean, stop?: AbortSignal): Promise<Part> {
-    const given = Object.entries({ ...filter, before: before ?? '', limit, allChanges }).filter(([, value]) => value !== '');
+/** A transaction, or the batches of an import. The count is that of all its revisions, and the rest is of the newest one. */
+export interface AuditRow extends Made {
+    revisions: number[];
+
+    /** Whether the hub made the change, for a rollout. */
+    isStep: boolean;
+    mayUndo: boolean;
+}
+
+function search<T>(parameters: Record<string, string | number | boolean>, stop?: AbortSignal): Promise<T> {
+    const given = Object.entries(parameters).filter(([, value]) => value !== '');
     return get(`api/audit?${given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&')}`, stop);
+}
+
+export function readAudit(filter: Partial<Filter>, before: number | null, limit: number, allChanges: boolean, stop?: AbortSignal): Promise<Part> {
+    return search({ ...filter, before: before ?? '', limit, allChanges }, stop);
+}
+
+type Group = Pick<AuditRow, 'isStep' | 'mayUndo'> & { parts: Pick<Made, 'revision' | 'changeCount'>[] };
+
+export interface Rows {
+    rows: AuditRow[];
+    before: number | null;
+    retainedFrom: number | null;
+}
+
+/** Adds the rows of one answer, which searches a bounded part of the log. It may repeat the older batches of an import. */
+export async function readMoreRows(filter: Filter, steps: boolean, known: Rows | null, limit: number, stop: AbortSignal): Promise<Rows> {
+    const { revisions, groups, before, retainedFrom } = await search<Part & { groups: Group[] }>(
+        { ...filter, before: known?.before ?? '', limit, rows: true, steps }, stop);
+    const shown = new Set(known?.rows.flatMap(row => row.revisions));
+    const added = revisions.flatMap((made, i) => {
+        const { parts, ...group } = groups[i]!;
+        const fresh = parts.filter(part => !shown.has(part.revision));
+        const changeCount = fresh.reduce((sum, part) => sum + part.changeCount, 0);
+        return fresh.length === 0 ? [] : [{ ...made, ...group, revisions: fresh.map(part => part.revision), changeCount }];
+    });
+    return { rows: [...known?.rows ?? [], ...added], before, retainedFrom };
 }
 
 const kinds = [['put', 'set'], ['delete', 'deleted'], ['deletePrefix', 'deleted all of']] as const;
@@ -50,19 +88,16 @@ export interface Origin {
     /** For a copy, its staged keyspace. */
     name: string | undefined;
     note?: string;
-
-    /** Whether the hub made the change, for a rollout. */
-    isStep?: boolean;
     isCopy?: boolean;
 
     /** Whether it is a state or an order. */
     isOfRollout?: boolean;
 }
 
-export function originOf(made: Made, staged: Rollout[]): Origin {
+export function originOf(made: AuditRow, staged: Rollout[]): Origin {
     const keys = made.changes.map(keyOf).filter(key => key !== null);
     if (made.keyspace === 'quicksilver.rollouts' && keys.length > 0) {
-        return { name: keys[0]!.id.split('/')[0], isOfRollout: true, isStep: keys.some(key => key.id.endsWith('/state')) };
+        return { name: keys[0]!.id.split('/')[0], isOfRollout: true };
     }
 
     const [, name, copy, ring] = /^(.*?)(?:\.(next|ring(\d)))?$/.exec(made.keyspace ?? '')!;
@@ -72,15 +107,12 @@ export function originOf(made: Made, staged: Rollout[]): Origin {
     }
 
     const note = copy === 'next' ? 'saved for a rollout' : ring === undefined ? 'stable copy' : `ring ${ring}`;
-
-    // In a cluster with principals, only the hub sets a key without a name.
-    const isFilling = me.value!.principals.length > 0 && keys.some(key => key.verb === 'set');
-    const isStep = made.principal === undefined && (copy !== 'next' || keys.length === 0 || isFilling);
-    return { name, note, isStep, isCopy: isStep };
+    return { name, note, isCopy: made.isStep };
 }
 
 /** Asks once for each change. The words are null until they come, and for a key that the user may not read. */
-export function useWords(all: Made[]): (made: Made) => (ChangeWords | null)[] {
+export function useWords(all: Made[]) {
+    const settled = useRef(new WeakSet<Made>());
     const known = useRef(new WeakMap<Change, ChangeWords | null>());
     const [, setTurn] = useState(0);
     useEffect(() => {
@@ -100,7 +132,14 @@ export function useWords(all: Made[]): (made: Made) => (ChangeWords | null)[] {
                 }
             }
         };
-        load().catch((error: unknown) => {
+        const settle = () => {
+            if (!owner.signal.aborted) {
+                all.forEach(made => settled.current.add(made));
+                setTurn(turn => turn + 1);
+            }
+        };
+        void pause(patienceSeconds, owner.signal).then(settle);
+        load().finally(settle).catch((error: unknown) => {
             // The audit still names the keys.
             if (!owner.signal.aborted && !(error instanceof Problem)) {
                 throw error;
@@ -108,5 +147,8 @@ export function useWords(all: Made[]): (made: Made) => (ChangeWords | null)[] {
         });
         return () => owner.abort();
     }, [all[0], all.length]);
-    return made => made.changes.map(change => known.current.get(change) ?? null);
+    return {
+        wordsOf: (made: Made) => made.changes.map(change => known.current.get(change) ?? null),
+        isAwaited: (made: Made) => !settled.current.has(made),
+    };
 }

@@ -21,6 +21,7 @@ export interface RequestCount {
     total: number;
     failed: number;
     clientErrors: number;
+    redirects?: number;
 }
 
 /** The counts by which the gate judges one operation in one ring. */
@@ -32,6 +33,9 @@ export interface Operation {
     operation: string;
     verdict: string;
     isWorse: boolean;
+
+    /** Whether the change was taken back because of it. */
+    isCause: boolean;
     before: RequestCount;
     withChange: RequestCount;
     elsewhere: RequestCount;
@@ -40,12 +44,23 @@ export interface Operation {
     points: { seconds: number; withChange: number | null; elsewhere: number | null }[];
 }
 
+export interface HoldCause {
+    /** The last ring that had the change; 0 for none. */
+    ring: number;
+
+    /** The revision of the order, if a person has aborted the rollout. */
+    abortOrder: number | null;
+    readers: { application: string; failed: number; all: number; problem: string; region: string | null } | null;
+}
+
 export interface Rollout {
     name: string;
     phase: string;
 
     /** The state in one line, with what the bake waits for or why the keyspace is held. */
     text: string;
+    reason: string | null;
+    cause: HoldCause | null;
     isWaiting: boolean;
     isHeld: boolean;
     isFrozen: boolean;
@@ -56,7 +71,7 @@ export interface Rollout {
     operations: Operation[];
 
     /** Of the rollout that runs, or else of the latest one; the worst first. One that is no harm says what was not tested. */
-    doubts: { text: string; isHarm: boolean }[];
+    doubts: { text: string; isHarm: boolean; ring: number }[];
     needsDecision: boolean;
     isStrict: boolean;
 
@@ -77,7 +92,7 @@ export interface Rollout {
     /** The last ring that has the change, from 1; 0 for none. */
     ring: number;
     step: string | null;
-    orders: Order[];
+    orders: (Order | 'discard')[];
     version: string;
 }
 
@@ -87,8 +102,22 @@ export interface Side {
     value: string | null;
 }
 
+export interface PendingKey {
+    key: string;
+    before: Side | null;
+    after: Side | null;
+    words: ChangeWords;
+    hasStarted: boolean;
+    by: string | null;
+    at: string | null;
+
+    /** Whether it was written after the latest rollout started. */
+    isLater: boolean;
+}
+
 export interface Differences {
-    differences: { key: string; before: Side | null; after: Side | null; words: ChangeWords; hasStarted: boolean }[];
+    differences: PendingKey[];
+    abortedBy: string | null;
     hasMore: boolean;
 }
 

@@ -1,69 +1,54 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { get, type Problem } from '../api';
-import { type Change, type Filter, keyOf, type Made, maxChanges, type Origin, originOf, type Part, readAudit, useWords } from '../audit';
+import { get, me, type Problem } from '../api';
+import {
+    type AuditRow, type Change, type Filter, keyOf, maxChanges, type Origin, originOf, readAudit, readMoreRows, type Rows, useWords,
+} from '../audit';
 import { exportAudit } from '../auditFile';
 import { type ChangeWords, Described, Parts } from '../changes';
 import { count, localTime, many, moment, zone } from '../format';
 import { may } from '../keyspace';
-import { useLoaded } from '../load';
+import { hasSettled, useLoaded } from '../load';
+import { Badge } from '../look';
 import { asProblem, Failure } from '../parts';
 import type { Rollout } from '../rollouts';
 import { useRemembered } from '../returning';
 import { go, route, textIn, to } from '../router';
 import { Shown, ShownKey, ShownWriter, tidyName } from '../shown';
+import { UndoDialog } from '../undo/dialog';
+import { type Outcome, UndoOutcome } from '../undo/outcome';
+import type { UndoTarget } from '../undo/routes';
 
 const pageSize = 50;
 
-/** Of one transaction that is opened. The export has all. */
+/** Of one row that is opened. The export has all. */
 const maxOpened = 2_000;
+const maxOpenedRevisions = 500;
 
 /** Who changed what, the newest first. */
 export function AuditPage() {
     const [keyspace, by, key, from, until] = ['keyspace', 'principal', 'key', 'from', 'until'].map(name => textIn(route.value, name));
     const filter = { keyspace, by, key, from, until } as Filter;
     const search = JSON.stringify(filter);
-    const [opened, setOpened] = useRemembered(`audit ${search}`, 0);
-    const [made, setMade] = useState<Made[] | null>(null);
-    const [last, setLast] = useState<Part | null>(null);
-    const [problem, setProblem] = useState<Problem | null>(null);
-    const [turn, setTurn] = useState(0);
-    const owner = useRef<AbortController | null>(null);
-    const load = async (before: number | null) => {
-        owner.current?.abort();
-        const mine = owner.current = new AbortController();
-        try {
-            let part = await readAudit(filter, before, pageSize, false, mine.signal);
-            const found = [...part.revisions];
-
-            // The parts that were open when the user left.
-            for (let more = 0; before === null && more < opened && part.before !== null; more++) {
-                part = await readAudit(filter, part.before, pageSize, false, mine.signal);
-                found.push(...part.revisions);
-            }
-
-            setMade(old => before === null ? found : [...old ?? [], ...found]);
-            setOpened(opened + (before === null ? 0 : 1));
-            setLast(part);
-            setProblem(null);
-        } catch (error) {
-            if (!mine.signal.aborted) {
-                setProblem(asProblem(error));
-            }
-        }
-    };
-    useEffect(() => {
-        setMade(null);
-        setLast(null);
-        void load(null);
-        return () => owner.current?.abort();
-    }, [search, turn]);
     const [withSteps, setWithSteps] = useState(false);
+    const [turn, setTurn] = useState(0);
+    const { found, isReading, problem, setProblem, readOlder } = useRows(filter, withSteps, turn);
     const staged = useLoaded(stop => get<{ rollouts: Rollout[] }>('api/rollouts', stop), []);
-    const isReady = made !== null && (staged.value ?? staged.problem) !== null;
-    const all = isReady ? made.map(one => ({ made: one, origin: originOf(one, staged.value?.rollouts ?? []) })) : [];
-    const rows = all.filter(row => withSteps || !row.origin.isStep);
-    const steps = all.filter(row => row.origin.isStep).length;
-    const wordsOf = useWords(rows.filter(row => !row.origin.isCopy).map(row => row.made));
+    const isReady = found !== null && hasSettled(staged);
+    const all = isReady ? found.rows.map(made => ({ made, origin: originOf(made, staged.value?.rollouts ?? []) })) : [];
+    const { wordsOf, isAwaited } = useWords(all.filter(row => !row.origin.isCopy).map(row => row.made));
+
+    // A row appears together with its words, which would otherwise move the buttons below it.
+    const awaited = all.findIndex(row => !row.origin.isCopy && isAwaited(row.made));
+    const rows = awaited < 0 ? all : all.slice(0, awaited);
+    const isComplete = isReady && !isReading && awaited < 0;
+    const [chosen, setChosen] = useState<UndoTarget | null>(null);
+    const [outcome, setOutcome] = useState<Outcome | null>(null);
+    const undoing = chosen ?? linkedUndo(filter.keyspace);
+    const closeUndo = () => chosen === null ? go(to.audit(filter.keyspace), true) : setChosen(null);
+    const report = (next: Outcome) => {
+        setOutcome(next);
+        setTurn(old => next.state === 'running' ? old : old + 1);
+    };
     const find = (event: Event) => {
         event.preventDefault();
         const fields = new FormData(event.currentTarget as HTMLFormElement);
@@ -91,29 +76,77 @@ export function AuditPage() {
                 <button>Search</button>
                 <Export filter={filter} fail={setProblem} />
                 <span class="grow" />
-                {steps > 0 && (
-                    <button type="button" class="chip" aria-pressed={withSteps} onClick={() => setWithSteps(!withSteps)}>
-                        Steps of rollouts ({count(steps)})
-                    </button>
-                )}
+                <button type="button" class="chip" aria-pressed={withSteps} onClick={() => setWithSteps(!withSteps)}>Steps of rollouts</button>
             </form>
             {problem?.status === 403 ? <p class="none">You may change no key here.</p>
                 : problem?.title === 'KeyspaceNotFound' ? <p class="none">There is no such keyspace. Give its whole name.</p> : <Failure problem={problem} />}
-            {!isReady ? problem === null && <p class="none">Reading …</p> : made.length > 0 && (
-                <table class="audit">
-                    <thead><tr><th>Time</th><th>By</th><th>Change</th><th class="more">Keyspace</th><th class="n more">Revision</th></tr></thead>
-                    <tbody>{rows.map(row => <Row key={row.made.revision} {...row} part={filter.key} words={wordsOf(row.made)} />)}</tbody>
-                </table>
+            {outcome !== null && undoing === null && <UndoOutcome of={outcome} preview={setChosen} />}
+            {rows.length > 0 && (
+                <section class="card">
+                    <table class="audit">
+                        <thead>
+                            <tr>
+                                <th>Time</th><th>By</th><th>Change</th><th class="more">Keyspace</th><th class="n more">Revision</th>
+                                <th><span class="unseen">Actions</span></th>
+                            </tr>
+                        </thead>
+                        <tbody>
+                            {rows.map(row => <Row key={row.made.revision} {...row} part={filter.key} words={wordsOf(row.made)} undo={setChosen} />)}
+                        </tbody>
+                    </table>
+                </section>
             )}
-            {made?.length === 0 && last?.before === null && <p class="none">{Date.parse(filter.from) > Date.parse(filter.until) ? 'The period ends before it starts.' : 'No change matches.'}</p>}
-            {last?.before != null && (
-                <button type="button" class="quiet" onClick={() => void load(last.before!)}>
-                    {last.revisions.length === 0 ? `Nothing found back to revision ${count(last.before)}: look further` : 'Older changes'}
-                </button>
-            )}
-            {last?.retainedFrom != null && <p class="none">The change log begins at revision {count(last.retainedFrom)}.</p>}
+            {!isComplete && problem === null
+                && <p class="none" role="status">{found?.before ? `Searching before revision ${count(found.before)} …` : 'Reading …'}</p>}
+            {found?.rows.length === 0 && found.before === null && <p class="none">{Date.parse(filter.from) > Date.parse(filter.until) ? 'The period ends before it starts.' : 'No change matches.'}</p>}
+            {isComplete && found.before !== null && <button type="button" class="quiet" onClick={readOlder}>Older changes</button>}
+            {found?.retainedFrom != null && <p class="none">The change log begins at revision {count(found.retainedFrom)}.</p>}
+            {undoing !== null && <UndoDialog key={undoing.revision} of={undoing} report={report} close={closeUndo} />}
         </main>
     );
+}
+
+/** The change that a link from the history of a key names. */
+function linkedUndo(keyspace: string): UndoTarget | null {
+    const revision = Number(textIn(route.value, 'undo'));
+    return me.value?.mayWrite && revision > 0 && /^\w[\w.-]*$/.test(keyspace) ? { keyspace, revision, scope: 'change' } : null;
+}
+
+/** Searches until the page is full or the log ends. A user who returns gets as many rows as they had. */
+function useRows(filter: Filter, withSteps: boolean, turn: number) {
+    const search = JSON.stringify([filter, withSteps]);
+    const [remembered, remember] = useRemembered(`audit ${search}`, pageSize);
+    const [found, setFound] = useState<Rows | null>(null);
+    const [isReading, setReading] = useState(true);
+    const [problem, setProblem] = useState<Problem | null>(null);
+    const owner = useRef<AbortController | null>(null);
+    const load = async (known: Rows | null, wanted: number) => {
+        owner.current?.abort();
+        const { signal } = owner.current = new AbortController();
+        remember(wanted);
+        setFound(known);
+        setReading(true);
+        setProblem(null);
+        try {
+            do {
+                known = await readMoreRows(filter, withSteps, known, pageSize, signal);
+                setFound(known);
+            } while (known.rows.length < wanted && known.before !== null);
+        } catch (error) {
+            if (signal.aborted) {
+                return;
+            }
+
+            setProblem(asProblem(error));
+        }
+
+        setReading(false);
+    };
+    useEffect(() => {
+        void load(null, remembered);
+        return () => owner.current?.abort();
+    }, [search, turn]);
+    return { found, isReading, problem, setProblem, readOlder: () => void load(found, found!.rows.length + pageSize) };
 }
 
 const Field = ({ label, name, value, hint }: { label: string; name: string; value: string; hint: string }) =>
@@ -138,22 +171,37 @@ function Export({ filter, fail }: { filter: Filter; fail: (problem: Problem) => 
 }
 
 /** @param part Of the names of the keys that were searched for. */
-function Row({ made, origin, words, part }: { made: Made; origin: Origin; words: (ChangeWords | null)[]; part: string }) {
+function Row({ made, origin, words, part, undo }: {
+    made: AuditRow;
+    origin: Origin;
+    words: (ChangeWords | null)[];
+    part: string;
+    undo: (target: UndoTarget) => void;
+}) {
     const [isOpen, setOpen] = useState(false);
-    const whole = useLoaded(async stop => isOpen ? readAudit({ key: part }, made.revision + 1, 1, true, stop) : null, [isOpen]);
-    const changes = whole.value?.revisions.find(one => one.revision === made.revision)?.changes.slice(0, maxOpened) ?? made.changes.slice(0, maxChanges);
+    const isBatched = made.revisions.length > 1;
+    const span = Math.min(made.revision - made.revisions.at(-1)! + 1, maxOpenedRevisions);
+    const filter = { key: part, by: made.principal ?? '' };
+    const whole = useLoaded(async stop => isOpen ? readAudit(filter, made.revision + 1, span, true, stop) : null, [isOpen]);
+    const changes = whole.value?.revisions.filter(one => made.revisions.includes(one.revision)).flatMap(one => one.changes).slice(0, maxOpened)
+        ?? made.changes.slice(0, maxChanges);
     return (
         <tr>
             <td><time dateTime={made.committedAt}>{moment(made.committedAt)}</time></td>
-            <td>{origin.isStep ? <span class="soft">the hub</span>
+            <td>{made.isStep ? <span class="soft">the hub</span>
                 : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a certificate with version 0.1 or before qs hub upgrade">-</span> : <a href={to.audit('', made.principal)}><ShownWriter of={made.principal} /></a>}</td>
             <td>
+                {isBatched && (
+                    <div class="extent">
+                        <Badge tone="active">{many(made.changeCount, 'key')}</Badge><Badge>{count(made.revisions.length)} transactions</Badge>
+                    </div>
+                )}
                 {changes.map((change, i) =>
                     <div key={i}><What change={change} origin={origin} words={words[i] ?? null} /></div>)}
-                {isOpen && changes.length === maxOpened && <div class="soft">The export has all {count(made.changeCount)}.</div>}
-                {made.changeCount > maxChanges && (
+                {whole.value !== null && changes.length < made.changeCount && <div class="soft">The export has all {count(made.changeCount)}.</div>}
+                {(isOpen || made.changeCount > changes.length) && (
                     <button type="button" class="quiet" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-                        {isOpen ? 'Show fewer' : `and ${count(made.changeCount - maxChanges)} more`}
+                        {isOpen ? 'Show fewer' : `and ${count(made.changeCount - changes.length)} more`}
                     </button>
                 )}
                 <Failure problem={whole.problem} />
@@ -165,7 +213,13 @@ function Row({ made, origin, words, part }: { made: Made; origin: Origin; words:
                 {origin.name === undefined ? <span class="soft">deleted since</span> : <a href={to.audit(origin.name)}>{origin.name}</a>}
                 {origin.note && <div><small>{origin.note}</small></div>}
             </td>
-            <td class="n more">{count(made.revision)}</td>
+            <td class="n more">{isBatched && `${count(made.revisions.at(-1)!)}–`}{count(made.revision)}</td>
+            <td class="actions">
+                {made.mayUndo && (
+                    <button type="button" aria-label={`Undo the change of revision ${made.revision}`}
+                        onClick={() => undo({ keyspace: origin.name!, revision: made.revision, scope: 'change' })}>Undo</button>
+                )}
+            </td>
         </tr>
     );
 }

@@ -5,7 +5,9 @@ import { field, fitsPath, type KeyId } from '../bytes';
 import { Difference } from '../diff';
 import { count, moment, size } from '../format';
 import { useLoaded } from '../load';
+import { Badge } from '../look';
 import { asProblem, Failure } from '../parts';
+import { to } from '../router';
 import { ShownWriter } from '../shown';
 
 const pageSize = 20;
@@ -44,7 +46,7 @@ const marks: Record<string, [string, string] | undefined> = {
 function Mark({ of }: { of: Version }) {
     const mark = marks[of.rollout ?? ''];
     const isStopped = of.rollout === 'takenBack' || of.rollout === 'neverServed';
-    return mark === undefined ? null : <p><b class={isStopped ? 'badge' : 'late'}>{mark[0]}</b> {mark[1]}</p>;
+    return mark === undefined ? null : <p><Badge tone={isStopped ? 'attention' : 'plain'}>{mark[0]}</Badge> <small>{mark[1]}</small></p>;
 }
 
 /** Whether the version before a revision is known to have been served. A key that did not exist before counts as served. */
@@ -117,7 +119,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
 
     // What the last one changed is known with the next part.
     return (
-        <section class="history" aria-labelledby="history">
+        <section class="history card" aria-labelledby="history">
             <h2 id="history">History of saved versions</h2>
             {problem?.status === 400 ? <p class="none">The node that answers is of a version that does not tell it.</p> : <Failure problem={problem} />}
             {!fitsPath(id) && <p class="none">Browsers cannot ask for the history of a key with this name.</p>}
@@ -140,6 +142,10 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                                     <button type="button" class="quiet" onClick={() => restore(value)}>
                                         {marks[version.rollout ?? ''] === undefined ? 'Put this back' : 'Put this back anyway'}
                                     </button>
+                                )}
+                                {restore !== null && version.committedAt !== undefined && (
+                                    <a href={to.audit(version.rollout ? keyspace.replace(/\.next$/, '') : keyspace, '', { undo: `${version.revision}` })}
+                                        aria-label={`Undo the whole change of revision ${version.revision}`}>Undo the whole change</a>
                                 )}
                             </div>
                             <Mark of={version} />

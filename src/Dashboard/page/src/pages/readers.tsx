@@ -1,9 +1,10 @@
 // Which instance uses which revision of a keyspace.
 import type { Level } from '../api';
-import { count, duration, many } from '../format';
+import { count, duration } from '../format';
 import { Heading } from '../frame';
 import type { OpenKeyspace } from '../keyspace';
-import { Command, Failure, LevelMark, Old } from '../parts';
+import { Badge, Stat } from '../look';
+import { Command, Failure, Old } from '../parts';
 import { type Instance, type Readers, useReaders } from '../rollouts';
 import { Shown } from '../shown';
 
@@ -25,14 +26,18 @@ export function ReadersPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
             {readers === null ? problem === null && <p class="none">Asking the nodes …</p> : (
                 <>
                     <NotAsked of={readers} />
-                    <p role="status">
-                        {all === 0
-                            ? 'No instance has reported. The packages for configuration and feature flags report by themselves.'
-                            : `${many(all, 'instance')}: ${count(totalOf(readers, 'healthy'))} healthy, `
-                                + `${count(totalOf(readers, 'current'))} with the latest change.`}
-                        {' '}<Old seconds={0} since={at} />
-                    </p>
-                    {all > 0 && <Instances of={readers.instances} />}
+                    {all === 0 ? (
+                        <p class="none">No instance has reported. The packages for configuration and feature flags report by themselves.</p>
+                    ) : (
+                        <>
+                            <dl class="stats">
+                                <Stat name="Instances">{count(all)} <Old seconds={0} since={at} /></Stat>
+                                <Share name="Healthy" some={totalOf(readers, 'healthy')} all={all} />
+                                <Share name="Up to date" some={totalOf(readers, 'current')} all={all} />
+                            </dl>
+                            <section class="card"><Instances of={readers.instances} /></section>
+                        </>
+                    )}
                     <p>
                         {all > readers.instances.length && `These are the first ${count(readers.instances.length)}. `}
                         On the command line: <Command line={`qs readers ${keyspace}`} />
@@ -42,6 +47,9 @@ export function ReadersPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
         </>
     );
 }
+
+const Share = ({ name, some, all }: { name: string; some: number; all: number }) =>
+    <Stat name={name} tone={some < all ? 'attention' : 'plain'}>{count(some)} <small>of {count(all)}</small></Stat>;
 
 export const NotAsked = ({ of }: { of: Readers }) => of.notAskedCount === 0 ? null : (
     <div class="notice attention">
@@ -54,7 +62,7 @@ export const NotAsked = ({ of }: { of: Readers }) => of.notAskedCount === 0 ? nu
 );
 
 export const Instances = ({ of }: { of: Instance[] }) => (
-    <table>
+    <table class="instances">
         <thead>
             <tr>
                 <th>Instance</th><th>Health</th><th>Region</th><th class="more">Reads</th><th class="n">Revision</th>
@@ -65,13 +73,13 @@ export const Instances = ({ of }: { of: Instance[] }) => (
             {of.map((one, i) => (
                 <tr key={i} class={levels[one.health]}>
                     <th scope="row" class="long">
-                        <LevelMark level={levels[one.health]} /><Shown of={one.name} />
+                        <Shown of={one.name} />
                         {one.principal !== '' && <small> as <Shown of={one.principal} /></small>}
                     </th>
-                    <td>{one.health}{one.problem !== '' && <>: <Shown of={one.problem} /></>}</td>
+                    <td><Badge tone={levels[one.health]}>{one.health}</Badge> <Shown of={one.problem} /></td>
                     <td>{one.region}</td>
                     <td class="more">{one.keyspace}</td>
-                    <td class="n">{count(one.revision)}{!one.isCurrent && <span class="old"> not the latest</span>}</td>
+                    <td class="n">{count(one.revision)}{!one.isCurrent && <div class="old">not the latest</div>}</td>
                     <td class="n more">{duration(one.age)} ago</td>
                 </tr>
             ))}

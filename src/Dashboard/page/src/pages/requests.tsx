@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { colour } from '../chart';
 import { count, duration } from '../format';
+import { Badge } from '../look';
 import type { Operation, RequestCount, Rollout } from '../rollouts';
 import { Shown } from '../shown';
 
@@ -10,6 +11,7 @@ const height = 150;
 
 const idOf = (one: Operation) => `${one.ring}/${one.application}/${one.operation}`;
 const nameOf = (one: Operation) => one.operation === '' ? 'all requests' : one.operation;
+const toneOf = (one: Operation) => one.isWorse ? 'attention' : 'plain';
 const failuresOf = ({ failed, total }: RequestCount) => total === 0 ? '-' : `${count(failed)} of ${count(total)}`;
 const clientErrorsOf = ({ clientErrors, total }: RequestCount) => total === 0 ? '-' : `${Math.round(100 * clientErrors / total)} %`;
 
@@ -21,12 +23,12 @@ export function Requests({ of }: { of: Rollout }) {
     }
 
     return (
-        <section aria-label="Requests">
+        <section class="card" aria-label="Requests">
             <h2>Failed requests</h2>
             {drawn === undefined && of.phase === 'baking' && <p class="none">No request has tested the change in ring {of.ring} yet.</p>}
             {drawn !== undefined && (
                 <>
-                    <table>
+                    <table class="operations">
                         <thead>
                             <tr>
                                 <th>Operation</th><th>Verdict</th><th class="more">Before</th><th>With the change</th>
@@ -41,7 +43,7 @@ export function Requests({ of }: { of: Rollout }) {
                                             onClick={() => setChosen(idOf(one))}><Shown of={nameOf(one)} /></button>
                                         {' '}<span class="soft"><Shown of={one.application} />, ring {one.ring}</span>
                                     </th>
-                                    <td class={one.isWorse ? 'late' : ''}>{one.verdict}</td>
+                                    <td><Badge tone={one.isCause ? 'failed' : toneOf(one)}>{one.verdict}</Badge></td>
                                     <td class="more">{failuresOf(one.before)}</td>
                                     <td>{failuresOf(one.withChange)}</td>
                                     <td class="more">{failuresOf(one.elsewhere)}</td>

@@ -1,20 +1,20 @@
 // The staged keyspaces, and for one of them its rings, its readers that fail, its change, and the orders.
-import { useMemo, useRef, useState } from 'preact/hooks';
-import { get, type Level, me, post } from '../api';
-import { fromBase64, idOfBase64 } from '../bytes';
-import { Described, Parts } from '../changes';
-import { Difference } from '../diff';
-import { count, duration, many, moment, size, zone } from '../format';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { get, me, post } from '../api';
+import { count, many } from '../format';
 import { Heading } from '../frame';
 import { may, type OpenKeyspace } from '../keyspace';
-import { regionsOf } from '../live';
-import { type Loaded, useLoaded } from '../load';
-import { Command, Confirm, Failure, LevelMark, NameCell } from '../parts';
-import {
-    type Differences, dueOf, type Order, type Readers, regionsOfRing, type Rollout, secondsUntil, sentenceOf, type Side, useReaders,
-} from '../rollouts';
+import { hasSettled, type Loaded, useLoaded } from '../load';
+import { Badge } from '../look';
+import { Command, Confirm, Failure, NameCell } from '../parts';
+import { type Order, type Readers, type Rollout, sentenceOf, useReaders } from '../rollouts';
+import { DiscardDialog } from '../rollouts/discard';
+import { CauseLine, Held } from '../rollouts/held';
+import { PendingKeys, useDifferences } from '../rollouts/pending';
+import { Rings, Rules, SmallRings } from '../rollouts/rings';
+import '../rollouts/rollouts.css';
 import { to } from '../router';
-import { Shown, ShownKey } from '../shown';
+import { Shown } from '../shown';
 import { Instances, NotAsked, totalOf } from './readers';
 import { Requests } from './requests';
 
@@ -23,22 +23,31 @@ const maxFailing = 20;
 
 const isStopped = (rollout: Rollout) => rollout.phase === 'held' || rollout.phase === 'aborting';
 
-function levelOf(rollout: Rollout): Level {
-    if (isStopped(rollout) || rollout.needsApproval || rollout.isInDoubt || rollout.doubts.some(one => one.isHarm)) {
-        return 'attention';
+function State({ of }: { of: Rollout }) {
+    if (isStopped(of)) {
+        return <Badge tone="attention">{of.phase === 'held' ? 'Held' : 'Taking back'}</Badge>;
     }
 
-    return rollout.phase === 'idle' && rollout.doubts.length === 0 ? 'ok' : 'unspecified';
+    if (of.isInDoubt || of.doubts.some(one => one.isHarm)) {
+        return <Badge tone="attention">In doubt</Badge>;
+    }
+
+    if (of.isWaiting || of.isFrozen) {
+        return <Badge tone="attention">{of.isFrozen ? 'Frozen' : 'Waiting'}</Badge>;
+    }
+
+    return of.phase === 'idle' ? <Badge tone={of.doubts.length === 0 ? 'ok' : 'plain'}>Idle</Badge> : <Badge tone="active">Running</Badge>;
 }
 
 const orders: Record<Order, { button: string; action: string; title: (of: Rollout) => string; text: (of: Rollout) => string }> = {
     abort: {
         button: 'Abort', action: 'Take the change back', title: of => `Abort the rollout of ${of.name}`,
-        text: () => 'All rings get the stable copy again. The change stays saved, and no rollout starts until you resume.',
+        text: () => 'All rings get the stable copy again. The change stays saved, and no rollout starts until you discard it or resume.',
     },
     resume: {
-        button: 'Resume', action: 'End the hold', title: of => `Resume ${of.name}`,
-        text: of => `All that is saved in ${of.name} now goes to ring 1. Correct the change first, or its readers get it again.`,
+        button: 'Resume and send it out again', action: 'Send the change out again', title: of => `Resume ${of.name}`,
+        text: of => `This sends the held change out again: all pending keys of ${of.name} go to ring 1. `
+            + 'Resume only if the change was corrected, or was not at fault.',
     },
     next: {
         button: 'Next', action: 'Skip the bake', title: of => `Let ring ${of.ring} of ${of.name} pass`,
@@ -73,7 +82,7 @@ export function RolloutsPage() {
     return (
         <main>
             <h1>Rollouts</h1>
-            <p>The changes of a staged keyspace reach one ring of regions after another, and are taken back if their readers fail.</p>
+            <p class="soft">The changes of a staged keyspace reach one ring of regions after another, and are taken back if their readers fail.</p>
             <Failure problem={problem} />
             {all === undefined && problem === null && <p class="none">Reading …</p>}
             {all?.length === 0 && (
@@ -84,72 +93,83 @@ export function RolloutsPage() {
                 </p>
             )}
             {all !== undefined && all.length > 0 && (
-                <table>
-                    <thead><tr><th>Keyspace</th><th>State</th><th class="more">Rings</th></tr></thead>
-                    <tbody>
-                        {all.map(one => (
-                            <tr key={one.name} class={levelOf(one)}>
-                                <NameCell name={one.name} level={levelOf(one)} address={to.rollout(one.name)} />
-                                <td><Shown of={sentenceOf(one)} /></td>
-                                <td class="more">{one.rings.map(regionsOfRing).join(' › ')}</td>
-                            </tr>
-                        ))}
-                    </tbody>
-                </table>
+                <section class="card">
+                    <table class="rollout-list">
+                        <thead><tr><th>Keyspace</th><th>State</th><th>Rings</th><th>Details</th></tr></thead>
+                        <tbody>
+                            {all.map(one => (
+                                <tr key={one.name}>
+                                    <NameCell name={one.name} address={to.rollout(one.name)} />
+                                    <td><State of={one} /></td>
+                                    <td><SmallRings of={one} /></td>
+                                    <td>{one.phase === 'held' ? <CauseLine of={one} /> : <Shown of={sentenceOf(one)} />}</td>
+                                </tr>
+                            ))}
+                        </tbody>
+                    </table>
+                </section>
             )}
         </main>
     );
 }
 
-export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
-    const { name, rollout, refresh: again } = keyspace;
+export const RolloutPage = ({ keyspace }: { keyspace: OpenKeyspace }) => (
+    <>
+        <Heading of={keyspace} tab="Rollout" />
+        {keyspace.rollout === null
+            ? <p class="none">This keyspace has no rollout that you may see.</p>
+            : <Details keyspace={keyspace} rollout={keyspace.rollout} />}
+    </>
+);
+
+function Details({ keyspace, rollout }: { keyspace: OpenKeyspace; rollout: Rollout }) {
+    const { name, refresh: again } = keyspace;
     const readers = useReaders(name);
+    const seesChange = keyspace.seesRings && keyspace.source.endsWith('.next');
+    const change = useDifferences(rollout, seesChange);
+    const isHeld = rollout.phase === 'held';
+    const offered = me.value?.mayWrite ? rollout.orders : [];
+    const mayDiscard = offered.includes('discard') && seesChange;
+    const [isDiscarding, setDiscarding] = useState(false);
+    const [discarded, setDiscarded] = useState<number | null>(null);
+
+    // The button that had the focus is gone after a discard.
+    const status = useRef<HTMLParagraphElement>(null);
+    useEffect(() => discarded === null || isDiscarding ? undefined : status.current!.focus(), [discarded, isDiscarding]);
+    useEffect(() => rollout.phase === 'baking' ? setDiscarded(null) : undefined, [rollout.phase]);
 
     // With the state that the user saw: the rollout may advance while the dialog is open.
     const [asked, setAsked] = useState<{ order: Order; of: Rollout } | null>(null);
+    const missing = seesChange ? change.problem?.message ?? 'Comparing …' : 'You have no right to read it.';
     return (
         <>
-            <Heading of={keyspace} tab="Rollout" />
-            {rollout === null ? <p class="none">This keyspace has no rollout that you may see.</p> : (
+            <section class={`card rollout-state ${isHeld ? 'held' : ''}`} aria-label="State">
+                <div class="bar">
+                    <p ref={status} class="result" role="status" tabIndex={-1}>
+                        <State of={rollout} />{' '}
+                        {discarded !== null && !isHeld && `Discarded ${many(discarded, 'key')}. `}
+                        {isHeld ? 'All rings have the stable copy.' : <Shown of={sentenceOf(rollout)} />}
+                    </p>
+                    {mayDiscard && <button type="button" class="main" onClick={() => setDiscarding(true)}>Discard the change</button>}
+                    {offered.filter(order => order !== 'discard').map(order => (
+                        <button key={order} type="button"
+                            onClick={() => setAsked({ order, of: rollout })}>{wordsOf(order, rollout).button}</button>
+                    ))}
+                </div>
+                <Advice of={rollout} mayDiscard={mayDiscard} />
+                {isHeld && <Held of={rollout} change={change.value} missing={missing} />}
+            </section>
+            <Doubts of={rollout} />
+            <Rings of={rollout} reach={keyspace.reach} readers={readers.value} />
+            {seesChange && !hasSettled(change) ? <p class="none">Reading …</p> : (
                 <>
-                    <div class="bar">
-                        <p class="result" role="status"><LevelMark level={levelOf(rollout)} /> <Shown of={sentenceOf(rollout)} /></p>
-                        <span class="grow" />
-                        {me.value?.mayWrite && rollout.orders.map(order => (
-                            <button key={order} type="button"
-                                onClick={() => setAsked({ order, of: rollout })}>{wordsOf(order, rollout).button}</button>
-                        ))}
-                    </div>
-                    {rollout.phase === 'held' && (
-                        <div class="notice attention">
-                            <p>
-                                All rings have the stable copy.{' '}
-                                {rollout.orders.length === 0 ? 'Correct the change, or ask an operator to resume.'
-                                    : <>Correct the change and resume, or drop it: <Command line={`qs rollout discard ${name}`} /></>}
-                                {rollout.hasCollapsed && rollout.orders.length > 0 && (
-                                    <>
-                                        <br />If it is meant to turn those callers away, run this before you resume:{' '}
-                                        <Command line={`qs rollout set ${name} --strict false`} />
-                                    </>
-                                )}
-                            </p>
-                        </div>
-                    )}
-                    {rollout.isFrozen && (
-                        <div class="notice attention">
-                            <p>
-                                This keyspace is frozen: only a kill switch reaches its readers.
-                                To end that: <Command line={`qs rollout set ${name} --freeze false`} />
-                            </p>
-                        </div>
-                    )}
-                    <Doubts of={rollout} />
-                    <Rings of={rollout} reach={keyspace.reach} readers={readers.value} />
+                    <Rules of={rollout} />
+                    {seesChange && <PendingKeys of={rollout} loaded={change} />}
                     <Requests of={rollout} />
-                    {keyspace.seesRings && keyspace.source.endsWith('.next') && <Change name={name} version={rollout.version} />}
                     {may('SeeCluster') && <Failing name={name} readers={readers} />}
                 </>
             )}
+            {isDiscarding && <DiscardDialog keyspace={keyspace} done={setDiscarded} close={() => setDiscarding(false)} />}
             {asked && (
                 <Confirm title={wordsOf(asked.order, asked.of).title(asked.of)} word={name} action={wordsOf(asked.order, asked.of).action}
                     close={() => setAsked(null)}
@@ -157,6 +177,28 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                     <p>{wordsOf(asked.order, asked.of).text(asked.of)}</p>
                     <p>The same as <Command line={`qs rollout ${asked.order} ${name}`} /></p>
                 </Confirm>
+            )}
+        </>
+    );
+}
+
+function Advice({ of, mayDiscard }: { of: Rollout; mayDiscard: boolean }) {
+    const maySteer = of.orders.includes('discard');
+    return (
+        <>
+            {of.phase === 'held' && !maySteer && <p class="soft">Correct the change, or ask an operator to discard it.</p>}
+            {maySteer && !mayDiscard && <p>To drop all pending keys: <Command line={`qs rollout discard ${of.name}`} /></p>}
+            {maySteer && of.hasCollapsed && (
+                <p>
+                    If the change is meant to turn callers away, run this before you resume:{' '}
+                    <Command line={`qs rollout set ${of.name} --strict false`} />
+                </p>
+            )}
+            {of.isFrozen && (
+                <p>
+                    This keyspace is frozen: only a kill switch reaches its readers.
+                    To end that: <Command line={`qs rollout set ${of.name} --freeze false`} />
+                </p>
             )}
         </>
     );
@@ -170,112 +212,25 @@ function Doubts({ of }: { of: Rollout }) {
     );
 }
 
-function Rings({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace['reach']; readers: Readers | null }) {
-    const isRunning = of.phase === 'baking' && !of.isWaiting;
-    const delayOf = (ring: number) => {
-        const delayed = reach?.find(one => one.ring === ring)?.delayed ?? [];
-        return delayed.length > 0 && <span class="late">; delayed in {regionsOf(delayed)}</span>;
-    };
-    const healthOf = (keyspace: string) => {
-        const found = readers?.counts.find(one => one.keyspace === keyspace);
-        return readers === null ? '-' : found === undefined ? 'none' : `${count(found.healthy)} of ${count(found.all)} healthy`;
-    };
-    return (
-        <section aria-label="Rings">
-            <table>
-                <thead>
-                    <tr><th>Ring</th><th>State</th><th>Has the change</th>{may('SeeCluster') && <th class="more">Readers</th>}</tr>
-                </thead>
-                <tbody>
-                    {of.rings.map((ring, i) => (
-                        <tr key={ring.keyspace}>
-                            <th scope="row" class="long"><b>Ring {i + 1}</b> {regionsOfRing(ring)}</th>
-                            <td>
-                                {ring.state}{delayOf(i + 1)}
-                                {isRunning && i + 1 === of.ring && (
-                                    <progress aria-label="Bake" max={ring.bakeSeconds} value={ring.bakeSeconds - secondsUntil(of, i + 2)} />
-                                )}
-                            </td>
-                            <td>{ring.since !== null ? `since ${moment(ring.since)}`
-                                : isRunning ? dueOf(of, i + 1) : '-'}</td>
-                            {may('SeeCluster') && <td class="more">{healthOf(ring.keyspace)}</td>}
-                        </tr>
-                    ))}
-                </tbody>
-            </table>
-            <p class="soft">
-                Each ring bakes for {duration(of.bakeSeconds)}
-                {of.rings.map((ring, i) => ring.bakeSeconds !== of.bakeSeconds && `, ring ${i + 1} for ${duration(ring.bakeSeconds)}`)}
-                {of.isTimed && ', also without readers'}. The change is taken back if more than {of.toleratePercent} % of an
-                application's instances fail in a region, or if one of its operations fails clearly more often than before.
-                {of.isStrict && ' The plan is strict: a collapse of successful answers takes it back too.'}
-                {of.approvedRing > 0 && ` It leaves ring ${of.approvedRing} only with an approval.`}
-            </p>
-        </section>
-    );
-}
-
 function Failing({ name, readers: { value, problem } }: { name: string; readers: Loaded<Readers | null> }) {
     const failing = value?.instances.filter(one => one.health !== 'healthy').slice(0, maxFailing) ?? [];
     const [all, healthy] = value === null ? [0, 0] : [totalOf(value, 'all'), totalOf(value, 'healthy')];
     return (
-        <section aria-label="Readers">
-            <div class="bar"><h2>Readers</h2><a href={to.readers(name)}>All readers</a></div>
+        <section class="card" aria-label="Readers">
+            <div class="bar">
+                <h2>Readers</h2>
+                {all > 0 && <Badge tone={healthy === all ? 'ok' : 'attention'}>{count(healthy)} of {count(all)} healthy</Badge>}
+                <span class="grow" />
+                <a href={to.readers(name)}>All readers</a>
+            </div>
             <Failure problem={problem} />
             {value === null ? problem === null && <p class="none">Asking the nodes …</p> : (
                 <>
                     <NotAsked of={value} />
-                    <p>{all === 0 ? 'No instance has reported.' : `${count(healthy)} of ${many(all, 'instance')} healthy.`}</p>
+                    {all === 0 && <p class="none">No instance has reported.</p>}
                     {failing.length > 0 && <Instances of={failing} />}
                 </>
             )}
         </section>
     );
-}
-
-/** A comparison reads both keyspaces, so it is repeated only when the hub has copied something, or on request. */
-function Change({ name, version }: { name: string; version: string }) {
-    const loaded = useLoaded(
-        stop => get<Differences>(`api/rollouts/${name}/difference?zone=${encodeURIComponent(zone)}`, stop), [name, version]);
-    const last = useRef(loaded);
-    const { value, at } = last.current = loaded.value === null ? last.current : loaded;
-    return (
-        <section aria-label="Difference">
-            <div class="bar">
-                <h2>Saved, and not through all rings yet</h2>
-                {value !== null && <span class="soft">as of {moment(at)}</span>}
-                <button type="button" class="quiet" onClick={loaded.again}>Compare again</button>
-            </div>
-            <Failure problem={loaded.problem} />
-            {value === null && loaded.problem === null && <p class="none">Comparing …</p>}
-            {value?.differences.length === 0 && <p class="none">Nothing.</p>}
-            {value?.differences.map(({ key, before, after, words, hasStarted }) => (
-                <div key={key} class="changed">
-                    <p>
-                        <a href={(words.isFlag ? to.flag : to.key)(name, idOfBase64(key))}><ShownKey id={idOfBase64(key)} /></a>
-                        {' '}is to be {before === null ? 'created' : words.verb}<Described of={words} />
-                        {' '}<span class="tag">{hasStarted ? 'in this rollout' : 'waits for the next rollout'}</span>
-                    </p>
-                    <Parts of={words} />
-                    <details><summary>Difference</summary><Values before={before} after={after} /></details>
-                </div>
-            ))}
-            {value?.hasMore && (
-                <p>These are the first {count(value.differences.length)} keys. For all: <Command line={`qs rollout diff ${name}`} /></p>
-            )}
-        </section>
-    );
-}
-
-function Values({ before, after }: { before: Side | null; after: Side | null }) {
-    const [old, next] = useMemo(
-        () => [before, after].map(side => side?.value == null ? null : fromBase64(side.value)), [before?.value, after?.value]);
-    if (before?.value === null || after?.value === null) {
-        const sizeOf = (side: Side | null) => side === null ? 'nothing' : size(side.length);
-        return <p class="none">From {sizeOf(before)} to {sizeOf(after)}: too long to show.</p>;
-    }
-
-    return before?.value === after?.value
-        ? <p class="none">Only its metadata differs.</p>
-        : <Difference old={old ?? null} next={next ?? null} limit={40} />;
 }

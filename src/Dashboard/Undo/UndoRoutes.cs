@@ -1,0 +1,154 @@
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>
+/// Undoes a change of the audit: <c>POST /api/undo/KEYSPACE/preview</c>, <c>/values</c> and <c>/run</c>. The dashboard keeps no plan.
+/// A run plans again, and writes only if its plan has the digest of the preview, so a repeated request cannot write twice.
+/// </summary>
+internal sealed class UndoRoutes(
+    ClusterClients clients, KeyspaceSummaries summaries, DashboardOptions options, AuditLog log, TimeProvider time,
+    IHostApplicationLifetime lifetime) : IRoutes
+{
+    private const int MaxValues = 50, ReadsAtOnce = 10, MaxBodyBytes = 512 * 1024;
+
+    public IEnumerable<Route> Routes => [Route.Change("/api/undo/{keyspace}/{step}", AdminOperation.Connect, AnswerAsync)];
+
+    /// <param name="Revision">Any revision of the change.</param>
+    /// <param name="Scope"><c>revision</c>, <c>change</c> or <c>series</c>, as in <see cref="ChangeContext"/>.</param>
+    private sealed record Request(
+        long Revision, string Scope = "change", bool Overwrites = false, string? Digest = null, bool OverridesGuard = false);
+
+    private sealed record ValuesRequest(Target[] Keys, ViewerZone? Zone = null);
+
+    private sealed record Target(byte[] Key, long? Version);
+
+    private async Task AnswerAsync(RouteCall call)
+    {
+        if (call.Rest is not ("preview" or "values" or "run"))
+        {
+            throw RouteCall.NotFound();
+        }
+
+        var client = (LoggedClient)await clients.OpenAsync(call.Context, null, writes: call.Rest == "run" ? 1 : 0).ConfigureAwait(false);
+        var body = await RequestBody.ReadJsonAsync(call.Context, MaxBodyBytes).ConfigureAwait(false);
+
+        // From here on the session includes all committed writes, so a node that lags cannot hide the last batches.
+        await client.Catalog.FindAsync(call.First, ReadOptions.Linearizable, call.Cancellation).ConfigureAwait(false);
+        var keyspace = await summaries.GetAsync(call.Context, client, KeyspaceName.Parse(call.First)).ConfigureAwait(false);
+        if (UndoRights.ProblemOf(keyspace, options) is { } problem)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, problem, WriteOutcome.NotCommitted);
+        }
+
+        var query = new PageQuery(client, keyspace.Source, call.Rest, body, call.Context);
+        if (call.Rest == "values")
+        {
+            var words = await DescribeValuesAsync(client.HistoryOf(keyspace.Source), query).ConfigureAwait(false);
+            await call.WriteAsync(PageQuery.ToJson(new { Words = words })).ConfigureAwait(false);
+            return;
+        }
+
+        await PreviewOrRunAsync(call, client, keyspace, query.Read<Request>()).ConfigureAwait(false);
+    }
+
+    private async Task PreviewOrRunAsync(RouteCall call, LoggedClient client, KeyspaceSummary keyspace, Request request)
+    {
+        if (request.Revision < 1 || request.Revision > client.Session?.Position.Revision.Value)
+        {
+            throw RouteCall.NotFound($"Revision {request.Revision} does not exist.");
+        }
+
+        var (history, stop) = (client.HistoryOf(keyspace.Source), call.Rest == "run" ? lifetime.ApplicationStopping : call.Cancellation);
+        var found = await ChangeContext.ReadAsync(client.Catalog, keyspace.Source, new(request.Revision), stop).ConfigureAwait(false);
+        var change = request.Scope switch
+        {
+            "revision" => [found.Entry],
+            "change" => found.Change,
+            "series" => found.Series,
+            _ => throw new BadRequestException("'scope' must be revision, change or series."),
+        };
+        var undo = await ChangeUndo.PlanAsync(history, keyspace, change, found.All, request.Overwrites, stop).ConfigureAwait(false);
+        var digest = undo.Digest($"{client.Session?.Position.History}");
+        if (call.Rest == "preview")
+        {
+            var mayBeCut = found.IsAtLogStart && !await IsStartRetainedAsync(history, change[^1], stop).ConfigureAwait(false);
+            await call.WriteAsync(PageQuery.ToJson(Describe(keyspace, found, undo, digest, mayBeCut))).ConfigureAwait(false);
+            return;
+        }
+
+        var what = $"undo of revisions {change[^1].Revision} to {change[0].Revision}";
+        if (digest != request.Digest)
+        {
+            log.Write(new(call.By, what, keyspace.Source, [], null), nameof(WriteOutcome.NotCommitted));
+            throw UndoRun.Outdated();
+        }
+
+        await new UndoRun(call.Context.Response, client, history, what)
+            .RunAsync(undo.Plan with { OverrideGuard = request.OverridesGuard }, stop).ConfigureAwait(false);
+    }
+
+    private static object Describe(KeyspaceSummary keyspace, ChangeContext found, ChangeUndo undo, string digest, bool mayBeCut) => new
+    {
+        keyspace.Name, keyspace.IsStaged, By = found.Entry.Principal, Digest = digest, MayBeCut = mayBeCut,
+        HasAllKeys = UndoRights.EditablePrefixes(keyspace).Exists(prefix => prefix.IsEmpty),
+        Scopes = new { Revision = Describe([found.Entry]), Change = Describe(found.Change), Series = Describe(found.Series) },
+        Steps = undo.Plan.Steps.Select(step => new { Key = step.Key.Memory, Version = step.Version?.Value }),
+        Contested = undo.Contested.Select(one => new { Key = one.Key.Memory, By = one.Value?.Principal }),
+        Lost = undo.Plan.Lost.Select(key => key.Memory),
+        LostPrefixes = undo.Plan.LostPrefixes.Select(key => key.Memory),
+    };
+
+    private static object Describe(List<AuditEntry> entries) => new
+    {
+        First = entries[^1].Revision.Value, Last = entries[0].Revision.Value, From = entries[^1].CommittedAt,
+        Transactions = entries.Count, Writes = entries.Sum(entry => entry.ChangeCount),
+    };
+
+    /// <summary>False if the change log may have lost a batch that came before an entry.</summary>
+    private static async Task<bool> IsStartRetainedAsync(KeyspaceHistory history, AuditEntry first, CancellationToken cancellation)
+    {
+        try
+        {
+            await history.FindRevisionAsync(first.CommittedAt - ChangeGroup.MaxPause, cancellation).ConfigureAwait(false);
+            return true;
+        }
+        catch (QuicksilverException e) when (
+            e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.AccessDenied)
+        {
+            return false;
+        }
+    }
+
+    private async Task<List<ChangeWords>> DescribeValuesAsync(KeyspaceHistory history, PageQuery query)
+    {
+        var (keys, viewer) = query.Read<ValuesRequest>();
+        if (keys.Length > MaxValues || keys.Any(one => one is not { Key.Length: > 0, Version: null or > 0 }))
+        {
+            throw new BadRequestException($"Name at most {MaxValues} keys, each with its version of the preview.");
+        }
+
+        var (now, zone, words) = (time.GetUtcNow(), ViewerZone.Find(viewer), new List<ChangeWords>());
+        var staged = await history.FindStagedAsync(query.Cancellation).ConfigureAwait(false);
+        async Task<ChangeWords> DescribeAsync(Target target)
+        {
+            var step = new UndoStep(Key.From(target.Key), default, true, target.Version is { } version ? new Revision(version) : null);
+            var after = await history.ReadTargetAsync(step, staged, query.Cancellation).ConfigureAwait(false);
+            var before = await query.Keyspace.GetAsync(step.Key, PageQuery.SmallValues, query.Cancellation).ConfigureAwait(false);
+
+            // The undo does not bring back a value whose time to live is over.
+            return ChangeWords.Of(new(step.Key, before, after?.ExpiresAt <= now ? null : after), now, zone);
+        }
+
+        foreach (var part in keys.Chunk(ReadsAtOnce))
+        {
+            words.AddRange(await Task.WhenAll(part.Select(DescribeAsync)).ConfigureAwait(false));
+        }
+
+        return words;
+    }
+}

@@ -1,0 +1,102 @@
+// Asks which writes to undo, shows the preview, and starts the undo.
+import { useRef, useState } from 'preact/hooks';
+import type { Problem } from '../api';
+import { isGuarded, isUncertain } from '../data';
+import { count, many, moment } from '../format';
+import { useLoaded } from '../load';
+import { asProblem, Confirm, Failure } from '../parts';
+import { Author } from './list';
+import type { Outcome } from './outcome';
+import { leftOf, PreviewKeys } from './preview';
+import { followUndo, type Preview, type Progress, readPreview, type Scope, startUndo, type UndoTarget } from './routes';
+
+const scopeNames: [Scope, string][] = [
+    ['change', 'The whole change'], ['series', 'All nearby writes of this author'], ['revision', 'Only one transaction'],
+];
+
+export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (outcome: Outcome) => void; close: () => void }) {
+    const [scope, setScope] = useState(of.scope);
+    const [overwrites, setOverwrites] = useState(false);
+    const [refusals, setRefusals] = useState<Problem[]>([]);
+    const target = { ...of, scope };
+    const { value: preview, problem } = useLoaded(stop => readPreview(target, overwrites, stop), [scope, overwrites, refusals.length]);
+
+    // The choices keep their place and the focus while the next preview is read.
+    const latest = useRef(preview);
+    const known = latest.current = preview ?? latest.current;
+
+    // An override counts only for the plan that the guard has refused.
+    const [guarded, setGuarded] = useState('');
+    const overridesGuard = preview?.digest === guarded;
+    const act = async (seen: Preview) => {
+        const tell = (progress: Progress) =>
+            report({ ...progress, target, all: seen.steps.length, left: leftOf(seen, overwrites), isStaged: seen.isStaged });
+        try {
+            void followUndo(await startUndo(target, { overwrites, digest: seen.digest, overridesGuard }), tell);
+        } catch (error) {
+            const refusal = asProblem(error);
+
+            // The error page of a proxy has no title, and does not say what the dashboard did.
+            if (isUncertain(refusal) || (refusal.status >= 500 && refusal.title === '')) {
+                tell({ state: 'unknown', keys: 0 });
+                return;
+            }
+
+            setGuarded(isGuarded(refusal) ? seen.digest : '');
+            setRefusals([...refusals, refusal]);
+            throw refusal;
+        }
+    };
+
+    // After a refusal the dialog is a new one, so that the name must be typed again for the new preview.
+    return (
+        <Confirm key={refusals.length} title={`Undo a change of ${of.keyspace}`} word={of.keyspace} close={close}
+            action={overridesGuard ? 'Override the guard and undo' : 'Undo the change'}
+            isReady={preview !== null && preview.steps.length > 0} act={() => act(preview!)}>
+            <div class="sheet">
+                <Failure problem={refusals.at(-1)} />
+                {known !== null && <Extent of={known} scope={scope} choose={setScope} />}
+                {known !== null && known.contested.length > 0 && (
+                    <label class="check">
+                        <input type="checkbox" checked={overwrites} onChange={event => setOverwrites(event.currentTarget.checked)} />
+                        Also undo {many(known.contested.length, 'key')} that other writes have changed
+                    </label>
+                )}
+                <Failure problem={problem} />
+                {preview === null && problem === null && <p class="none" role="status">Reading the change log …</p>}
+                {preview !== null && <PreviewKeys of={preview} overwrites={overwrites} />}
+            </div>
+        </Confirm>
+    );
+}
+
+function Extent({ of, scope, choose }: { of: Preview; scope: Scope; choose: (scope: Scope) => void }) {
+    const { first, last, from, transactions, writes } = of.scopes[scope];
+    const offered = scopeNames.filter(([one]) =>
+        one === 'change' || one === scope || of.scopes[one].transactions !== of.scopes.change.transactions);
+    const nearby = of.scopes.series.writes - writes;
+    return (
+        <>
+            <p>
+                <b>{many(writes, 'write')}</b> by <Author of={of.by} /> at {moment(from)},{' '}
+                {first === last ? `revision ${count(first)}` : `revisions ${count(first)} to ${count(last)}`}.
+                {nearby > 0 && <span class="late"> This leaves out {many(nearby, 'other write')} of this author around that time.</span>}
+            </p>
+            {offered.length > 1 && (
+                <div role="radiogroup" aria-label="What to undo">
+                    {offered.map(([one, name]) => (
+                        <label key={one} class="check">
+                            <input type="radio" name="scope" checked={one === scope} onChange={() => choose(one)} />
+                            {name} ({count(of.scopes[one].writes)})
+                        </label>
+                    ))}
+                </div>
+            )}
+            {of.by === null && transactions > 1
+                && <p class="soft">The log has no names for these writes, so another writer's keys of the same moment may be among them.</p>}
+            {of.mayBeCut && <p class="late">The change log begins shortly before this change, so its first writes may be missing.</p>}
+            {!of.hasAllKeys && <p class="late">Only the keys that you may edit are listed and undone.</p>}
+            {of.isStaged && <p class="soft">Keys go back to values that the stable copy has served. The undo passes the rings.</p>}
+        </>
+    );
+}

@@ -1,0 +1,86 @@
+// The requests of an undo. All keys are base64.
+import { ask, noAnswer, query } from '../api';
+import type { ChangeWords } from '../changes';
+import { viewer } from '../flags/routes';
+
+/** The server reads the change log before it answers, which takes a while after a large import. */
+const planSeconds = 300;
+
+export type Scope = 'revision' | 'change' | 'series';
+
+export interface UndoTarget {
+    keyspace: string;
+
+    /** Any revision of the change. */
+    revision: number;
+    scope: Scope;
+}
+
+export interface Step {
+    key: string;
+
+    /** The revision whose value comes back; null if the key is deleted. */
+    version: number | null;
+}
+
+export interface Preview {
+    name: string;
+    isStaged: boolean;
+    by: string | null;
+    digest: string;
+
+    /** Whether the change log may have lost the first batches. */
+    mayBeCut: boolean;
+
+    /** False if the user may edit only some prefixes. */
+    hasAllKeys: boolean;
+    scopes: Record<Scope, { first: number; last: number; from: string; transactions: number; writes: number }>;
+    steps: Step[];
+
+    /** The keys that another write has changed too. */
+    contested: { key: string; by: string | null }[];
+    lost: string[];
+    lostPrefixes: string[];
+}
+
+export interface Progress {
+    state: 'running' | 'done' | 'stopped' | 'unknown';
+    keys: number;
+    problem?: string | null;
+}
+
+const send = (step: string, { keyspace, ...target }: UndoTarget, more: object, signal: AbortSignal | null) =>
+    ask(`api/undo/${keyspace}/${step}`, {
+        method: 'POST', body: JSON.stringify({ ...target, ...more }), headers: { 'Content-Type': 'application/json' },
+        seconds: planSeconds, signal,
+    });
+
+export async function readPreview(target: UndoTarget, overwrites: boolean, stop: AbortSignal): Promise<Preview> {
+    const response = await send('preview', target, { overwrites }, stop);
+    return response.json().catch(() => Promise.reject(noAnswer()));
+}
+
+export const readValues = (keyspace: string, keys: Step[], stop: AbortSignal) =>
+    query<{ words: ChangeWords[] }>(`api/undo/${keyspace}/values`, { keys, zone: viewer() }, stop);
+
+/** Returns after the first transaction. */
+export const startUndo = (target: UndoTarget, options: { overwrites: boolean; digest: string; overridesGuard: boolean }) =>
+    send('run', target, options, null);
+
+/** Reports each line of the answer. If the answer ends before its last line, the outcome is unknown. */
+export async function followUndo(response: Response, report: (progress: Progress) => void): Promise<void> {
+    let last: Progress = { state: 'running', keys: 0 };
+    let rest = '';
+    const write = (text: string) => {
+        const lines = (rest + text).split('\n');
+        rest = lines.pop()!;
+        if (lines.length > 0) {
+            last = JSON.parse(lines.at(-1)!) as Progress;
+            report(last);
+        }
+    };
+    await Promise.allSettled([response.body!.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({ write }))]);
+    if (last.state === 'running') {
+        report({ state: 'unknown', keys: last.keys });
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Quicksilver.Client;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Dashboard.Tests;
+
+/// <summary>Goal: the audit has full pages, and an undo leaves other writes alone. Method: a cluster without names of authors.</summary>
+public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Writes_between_and_after_the_batches_stay_unless_they_are_included_and_a_repeated_request_writes_nothing()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-between");
+        var first = await WriteBatchAsync(keys, 0);
+        await keys.PutAsync("0700", "between", cancellation: Stop);
+        await keys.PutAsync("other", "between", cancellation: Stop);
+        await WriteBatchAsync(keys, 500);
+        await keys.PutAsync("0007", "later", cancellation: Stop);
+
+        var request = await PreviewAsync(site, "undo-between", first);
+        var answers = await Task.WhenAll(RunAsync(site, "undo-between", request), RunAsync(site, "undo-between", request));
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.Conflict], answers.Order());
+        Assert.Equal("0007 0700 other", await ListAsync(keys));
+
+        await RunAsync(site, "undo-between", await PreviewAsync(site, "undo-between", first, overwrites: true));
+        Assert.Equal("other", await ListAsync(keys));
+        Assert.Equal("operator", (await site.GetAsync("/api/audit?keyspace=undo-between")).GetProperty("revisions")[0].GetProperty("principal").GetString());
+    }
+
+    [Fact]
+    public async Task The_keys_of_a_deleted_prefix_come_back()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-prefix");
+        await keys.PutAsync("a/1", "x", cancellation: Stop);
+        var deleted = await keys.DeletePrefixAsync("a/", cancellation: Stop);
+        await keys.PutAsync("a/2", "later", cancellation: Stop);
+        await RunAsync(site, "undo-prefix", await PreviewAsync(site, "undo-prefix", deleted.Revision));
+        Assert.Equal("a/1 a/2", await ListAsync(keys));
+    }
+
+    [Fact]
+    public async Task A_staged_undo_keeps_an_earlier_write_that_passed_the_rings_later_and_steps_do_not_shorten_a_page()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        await CreateAsync(client, "undo-staged");
+        await QsAsync("rollout set undo-staged --ring - --bake 0s --timed --quiet 0 --freeze");
+        var next = client.Keyspace("undo-staged.next");
+        await next.PutAsync("staged/earlier", "good", cancellation: Stop);
+        var bad = await next.PutAsync("staged/bad", "bad", cancellation: Stop);
+        await QsAsync("rollout set undo-staged --freeze false");
+        await QsAsync("rollout wait undo-staged");
+
+        // The copies to the ring and to the stable copy are newer than both writes.
+        var rows = (await site.GetAsync("/api/audit?rows&key=staged/earlier&limit=1")).GetProperty("revisions");
+        Assert.Equal("undo-staged.next", rows[0].GetProperty("keyspace").GetString());
+
+        await RunAsync(site, "undo-staged", await PreviewAsync(site, "undo-staged", bad.Revision));
+        await QsAsync("rollout wait undo-staged");
+        Assert.Equal("staged/earlier", await ListAsync(client.Keyspace("undo-staged")));
+        await QsAsync("rollout off undo-staged");
+
+        async Task QsAsync(string line) => Assert.Equal(0, (await shared.Cluster.QsAsync("hub", line.Split(' '))).ExitCode);
+    }
+
+    [Fact]
+    public async Task An_import_among_other_writes_is_one_row_and_the_pages_have_each_write_once()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-pages");
+        for (var i = 0; i < 60; i++)
+        {
+            await keys.PutAsync($"single/{i}", "x", cancellation: Stop);
+            await WriteBatchAsync(keys, 500 * i);
+        }
+
+        var page = await browser.EnterAsync(site, "/audit?keyspace=undo-pages");
+        await page.SeeAsync("30,000 keys");
+        await SeeRowsAsync(50);
+        await page.ClickAsync("Older changes");
+        await SeeRowsAsync(61);
+        await page.EndAsync();
+
+        Task SeeRowsAsync(int rows) => page.WaitAsync($"document.querySelectorAll('.audit tbody tr').length === {rows}", $"{rows} rows");
+    }
+
+    private Task<Site> EnterAsync() => Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite: true);
+
+    private static async Task<IKeyspace> CreateAsync(QuicksilverClient client, string name)
+    {
+        await client.Catalog.CreateAsync(name, cancellation: Stop);
+        return client.Keyspace(name);
+    }
+
+    private static async Task<Revision> WriteBatchAsync(IKeyspace keys, int first) => (await keys.CommitAsync(
+        [], [.. Enumerable.Range(first, 500).Select(i => Mutation.Put($"{i:0000}", Encoding.UTF8.GetBytes("imported")))], cancellation: Stop)).Revision;
+
+    private static async Task<string> ListAsync(IKeyspace keys) =>
+        string.Join(' ', await keys.ScanKeysAsync(new() { Read = ReadOptions.Linearizable }, Stop).Select(row => row.Key).ToListAsync(Stop));
+
+    /// <summary>Returns the request that carries the preview out.</summary>
+    private static async Task<string> PreviewAsync(Site site, string keyspace, Revision revision, bool overwrites = false)
+    {
+        string Request(string? digest) => JsonSerializer.Serialize(new { revision = revision.Value, overwrites, digest });
+        using var answer = await site.SendAsync(HttpMethod.Post, $"/api/undo/{keyspace}/preview", Request(null), Site.Change);
+        var text = await answer.Content.ReadAsStringAsync(Stop);
+        Assert.True(answer.IsSuccessStatusCode, text);
+        return Request(JsonElement.Parse(text).GetProperty("digest").GetString());
+    }
+
+    private static async Task<HttpStatusCode> RunAsync(Site site, string keyspace, string request)
+    {
+        using var answer = await site.SendAsync(HttpMethod.Post, $"/api/undo/{keyspace}/run", request, Site.Change);
+        await answer.Content.LoadIntoBufferAsync(Stop);
+        return answer.StatusCode;
+    }
+}
