@@ -21,7 +21,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         await StageAsync("prices");
         await using var site = await EnterAsync(mayWrite: true);
         var page = await browser.EnterAsync(site, "/keyspaces/prices/key/tea", allowed: 409);
-        await page.SeeAsync("Saved changes reach readers one ring after another.");
+        await page.SeeAsync("Changes go ring by ring");
         await SaveAsync();
         await Task.WhenAll(page.SeeAsync("Readers of 'prices' get this in one ring after another"), page.SeeAsync("An earlier value"));
         await WaitForBakeAsync(site, "prices", ring: 1);

@@ -5,7 +5,8 @@ import { verdict } from './keys/survey';
 import { may, type OpenKeyspace, openKeyspace } from './keyspace';
 import { regionsOf } from './live';
 import { useLoaded } from './load';
-import { Failure, LevelMark, Old } from './parts';
+import { Badge } from './look';
+import { Failure, Old } from './parts';
 import { sentenceOf } from './rollouts';
 import { to } from './router';
 import { Shown, ShownKey } from './shown';
@@ -58,33 +59,39 @@ export function Heading({ of, tab, prefix = '' }: { of: OpenKeyspace; tab: Tab; 
     );
 }
 
+/** Whether saved changes reach readers. Each line is always there, so that a new state moves no control below it. */
 export function Notices({ of, withRollout = true }: { of: OpenKeyspace; withRollout?: boolean }) {
-    const { rollout, reach } = of;
-    const delayed = reach?.flatMap(ring => ring.delayed) ?? [];
+    const { rollout } = of;
+    return (
+        <div class="standing">
+            {withRollout && rollout !== null && (
+                <p>
+                    <a href={to.rollout(of.name)}>See the rollout</a>{' '}
+                    {rollout.isHeld
+                        ? <Badge tone="attention">Held: changes do not reach readers</Badge>
+                        : <><Badge tone="active">Changes go ring by ring</Badge> <Shown of={sentenceOf(rollout)} /></>}
+                </p>
+            )}
+            {of.readable.length > 0 && <p><Reach of={of.reach} /></p>}
+        </div>
+    );
+}
+
+function Reach({ of }: { of: OpenKeyspace['reach'] }) {
     const isConfirmed = verdict.value?.isConfirmed === true;
+    if (of === null) {
+        return isConfirmed ? null : <Badge>State of the regions not known</Badge>;
+    }
+
+    const delayed = of.flatMap(ring => ring.delayed);
+    if (delayed.length === 0) {
+        return <Badge>{of.length === 0 ? 'No regions' : 'No region reports a delay'}</Badge>;
+    }
+
     return (
         <>
-            {withRollout && rollout !== null && (
-                <div class={`notice ${rollout.isHeld ? 'attention' : 'staged'}`}>
-                    <p>
-                        {rollout.isHeld ? 'Saved changes do not reach readers now.' : 'Saved changes reach readers one ring after another.'}
-                        {' '}<Shown of={sentenceOf(rollout)} /> <a href={to.rollout(of.name)}>See the rollout</a>
-                    </p>
-                </div>
-            )}
-            {delayed.length > 0 && (
-                <div class="notice attention">
-                    <LevelMark level="attention" />
-                    <p>
-                        {isConfirmed
-                            ? `Further changes may not reach ${regionsOf(delayed, true)}`
-                            : `Changes do not reach ${regionsOf(delayed, true)} at the moment. Readers there keep older values`}
-                        {may('SeeCluster') ? '.' : ', so tell an operator if your change is urgent.'}
-                    </p>
-                </div>
-            )}
-            {reach === null && !isConfirmed && of.readable.length > 0
-                && <p class="none">It is not known whether all regions have these values.</p>}
+            <Badge tone="attention">{isConfirmed ? 'Further changes may' : 'Changes do'} not reach {regionsOf(delayed, true)}</Badge>
+            {!may('SeeCluster') && ' Tell an operator if it is urgent.'}
         </>
     );
 }
