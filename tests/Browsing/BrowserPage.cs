@@ -188,7 +188,7 @@ public sealed class BrowserPage
     /// <summary>Presses Tab until a control has the focus.</summary>
     public async Task TabToAsync(string name)
     {
-        const int MaxPresses = 100;
+        const int MaxPresses = 200;
         var control = $"control({JsonSerializer.Serialize(name)})";
         await WaitAsync($"{control} !== undefined", $"a control named '{name}'");
         for (var presses = 0; !(await RunAsync($"roots().some(root => root.activeElement === {control})")).GetBoolean(); presses++)
@@ -225,7 +225,7 @@ public sealed class BrowserPage
     /// </summary>
     public async Task CheckLayoutsAsync(string name)
     {
-        foreach (var (width, scheme) in new[] { (390, "dark"), (390, "light"), (1280, "dark"), (1280, "light") })
+        foreach (var (width, scheme) in new[] { (390, "dark"), (390, "light"), (1440, "dark"), (1440, "light") })
         {
             await ResizeAsync(width, 800);
             await _page.EmulateMediaFeaturesAsync([new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = scheme }]);

@@ -89,7 +89,7 @@ public sealed class ScreenshotTests(Browser browser)
         {
             await page.SeeAsync(text);
             await page.WaitAsync("!/(Reading|Comparing|Asking.*) …/.test(document.body.innerText)", $"all of {name}");
-            foreach (var (size, width) in new[] { ("narrow", 390), ("wide", 1280) })
+            foreach (var (size, width) in new[] { ("narrow", 390), ("wide", 1440) })
             {
                 await page.ResizeAsync(width, 600);
                 await page.ResizeAsync(width, (await page.RunAsync("document.documentElement.scrollHeight")).GetInt32());

@@ -21,7 +21,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         var keyboard = new KeyboardUser(page);
         await company.QsAsync("keyspace create pay", "put pay url good", "put pay old/1 x");
         await HoldAsync("pay", $"put pay.next url {Markup}");
-        await page.GoAsync("/rollouts/pay");
+        await keyboard.ActivateAsync("The rollout of keyspace pay is held");
         await Task.WhenAll(page.SeeAsync("url changed by cert:admin"), page.SeeAsync($"good → {Markup}"), page.SeeAsync("Aborted by cert:admin"));
         await page.CheckLayoutsAsync("rollout-aborted");
 
