@@ -23,10 +23,6 @@ internal sealed class AdminMethod(MethodInfo method, AdminOperation operation)
 
     private static string AliasOf(MemberInfo member) => member.GetCustomAttribute<AliasAttribute>()?.Alias ?? member.Name;
 
-    /// <summary>A forced change can cost the hub its majority, so it needs more than <see cref="Operation"/>.</summary>
-    public AdminOperation OperationWith(object?[] arguments) =>
-        Array.Exists(Parameters, one => one.Name == "force" && arguments[one.Position] is true) ? AdminOperation.ChangeCluster : operation;
-
     public AdminCall Pack(string key, object?[] arguments) =>
         new("", Name, key, Array.ConvertAll(Parameters, one => AdminCodec.Of(one.ParameterType).Write(arguments[one.Position])));
 

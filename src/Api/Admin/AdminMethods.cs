@@ -6,8 +6,8 @@ using static Quicksilver.Model.AdminOperation;
 namespace Quicksilver.Api;
 
 /// <summary>
-/// The operation of each grain method for a principal whose call a node relays. A method that is not listed is refused. The rights of
-/// a certificate at the gateway are in RightsTable.
+/// The operation of each grain method for a principal whose call a node relays. A method that is not listed is refused. The rules for
+/// its arguments are in RelayTable, and the rights of a certificate at the gateway are in RightsTable.
 /// </summary>
 internal static class AdminMethods
 {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Quicksilver.Api;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
@@ -7,59 +6,51 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Grains believe their arguments. This limits the arguments of a principal to what its
-/// operation means. Safe for concurrent use.
+/// Grains believe their arguments. These rules of the <see cref="RelayTable"/> limit the arguments of a principal to what its
+/// operation means, and throw <see cref="QuicksilverException"/> for others. Safe for concurrent use.
 /// </summary>
-internal sealed class AdminArguments(NodeSettings settings, NodeRoster roster, TimeProvider time)
+internal sealed class AdminArguments(NodeSettings settings, NodeRoster roster)
 {
     /// <summary>With more, all are forgotten and learned again.</summary>
     private const int MaxSubscriptions = 10_000;
 
-    private readonly RelayedBackups _backups = new(settings, time);
-
     /// <summary>Those of partial replicas. The hash of keyspaces that a caller chooses would let it guess their values.</summary>
     private readonly ConcurrentDictionary<string, bool> _subscriptions = new();
 
-    /// <summary>True for an argument by which a grain judges the caller itself.</summary>
-    public static bool NamesCaller(object? value) => value is ReadRequirement or ScanRequest or CallerIdentity;
+    /// <summary>The name that a principal has given is replaced by its own.</summary>
+    public static string UnderOwnName(RelayedCall call, string given) => call.By ?? given;
 
-    /// <summary>Throws <see cref="QuicksilverException"/> for arguments that the operation does not permit.</summary>
-    /// <param name="by">The name of a caller that is a principal.</param>
-    public object?[] Bind(AdminMethod method, string key, object?[] values, CallerIdentity? caller, string? by)
-    {
-        if (method.Operation == AdminOperation.TakeBackup)
-        {
-            return key == settings.NodeId.Value
-                ? Array.ConvertAll(values, value => (object?)_backups.Bind(method, value))
-                : throw new QuicksilverException(
-                    QuicksilverErrorCode.Unavailable, $"Another node, {settings.NodeId}, now answers here. Run the backup again.");
-        }
+    public static CallerIdentity AboutCaller(RelayedCall call, CallerIdentity _) => call.Caller ?? throw call.Method.Invalid("caller");
 
-        return Array.ConvertAll(method.Parameters, parameter => values[parameter.Position] switch
-        {
-            _ when parameter.Name == "by" && by is not null => by,
-            _ when parameter.ParameterType == typeof(CallerIdentity) => caller ?? throw method.Invalid("caller"),
-            ReadRequirement requirement => Bind(requirement, caller),
-            ScanRequest scan => scan with { Requirement = Bind(scan.Requirement, caller) },
-            RosterEntry[] entries => entries is [{ IsRetired: true } entry] ? Retire(entry) : throw method.Invalid("arguments"),
-            var value => IsPermitted(value) ? value : throw method.Invalid("arguments"),
-        });
-    }
+    public static ReadRequirement ReadAsCaller(RelayedCall call, ReadRequirement read) =>
+        read with { OnBehalf = call.Caller?.Principal, Credential = call.Caller?.Credential, Region = null };
 
-    private static ReadRequirement Bind(ReadRequirement requirement, CallerIdentity? caller) =>
-        requirement with { OnBehalf = caller?.Principal, Credential = caller?.Credential, Region = null };
+    public static ScanRequest ScanAsCaller(RelayedCall call, ScanRequest scan) =>
+        scan is null ? throw call.InvalidArguments() : scan with { Requirement = ReadAsCaller(call, scan.Requirement) };
 
-    private bool IsPermitted(object? value) => value switch
-    {
-        NodeId node => NodeId.TryParse(node.Value, out _),
-        HubMemberInfo member => IsPermitted(member.Node),
-        string[] keyspaces => IsOfPartialReplica(keyspaces),
-        _ => true,
-    };
+    public static (NodeId, NodeId?) WithValidNames(RelayedCall call, (NodeId From, NodeId? To) transfer) =>
+        IsValid(transfer.From) && IsValid(transfer.To ?? transfer.From) ? transfer : throw call.InvalidArguments();
+
+    public static (NodeId, bool) WithValidTarget(RelayedCall call, (NodeId Target, bool Force) change) =>
+        IsValid(change.Target) ? change : throw call.InvalidArguments();
+
+    public static bool HasForce((NodeId Target, bool Force) change) => change.Force;
+
+    public static HubMemberInfo WithValidMember(RelayedCall call, HubMemberInfo member) =>
+        member is not null && IsValid(member.Node) ? member : throw call.InvalidArguments();
+
+    /// <summary>The serializer does not check a name.</summary>
+    private static bool IsValid(NodeId node) => NodeId.TryParse(node.Value, out _);
+
+    /// <param name="keyspaces">Null for all data.</param>
+    public string[]? AllOrOfPartialReplica(RelayedCall call, string[]? keyspaces) =>
+        keyspaces is null || IsOfPartialReplica(keyspaces) ? keyspaces : throw call.InvalidArguments();
 
     public bool IsOfPartialReplica(string[] keyspaces) => _subscriptions.ContainsKey(string.Join(',', keyspaces));
 
-    private RosterEntry[] Retire(RosterEntry asked) => [(FindReplica(asked) ?? throw UnknownReplica()) with { IsRetired = true }];
+    public RosterEntry[] OnlyToRetire(RelayedCall call, RosterEntry[] entries) => entries is [{ IsRetired: true } asked]
+        ? [(FindReplica(asked) ?? throw UnknownReplica()) with { IsRetired = true }]
+        : throw call.InvalidArguments();
 
     /// <summary>The entry comes from this node's roster, so that a caller can add no address or version to it.</summary>
     public RosterEntry? FindReplica(RosterEntry asked) =>
@@ -67,16 +58,6 @@ internal sealed class AdminArguments(NodeSettings settings, NodeRoster roster, T
 
     public QuicksilverException UnknownReplica() =>
         new(QuicksilverErrorCode.Unavailable, $"{settings.NodeId} has not heard of that replica yet. Use a node of the hub.");
-
-    /// <summary>Remembers what later arguments may name.</summary>
-    public void Learn(object?[] values, object? result)
-    {
-        _backups.Learn(values, result);
-        if (result is ClusterStatus status)
-        {
-            Learn(status);
-        }
-    }
 
     /// <summary>Remembers the keyspaces of partial replicas.</summary>
     public void Learn(ClusterStatus status)

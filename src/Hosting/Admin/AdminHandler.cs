@@ -11,7 +11,8 @@ namespace Quicksilver.Hosting;
 /// Judges each call of administration, and makes it at this node or another one. See docs/internals/design/administration.md.
 /// </summary>
 /// <remarks>Invariant: nothing is deserialized, and no connection is made, before the caller's right is judged.</remarks>
-internal sealed class AdminHandler(NodeContext node, AdminTargets targets, AdminArguments arguments, AdminLog log) : IAdminNode
+internal sealed class AdminHandler(NodeContext node, AdminTargets targets, RelayTable table, RelayedBackups backups, AdminLog log)
+    : IAdminNode
 {
     private readonly AdminGate _gate = new(node);
 
@@ -40,12 +41,13 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
         var method = AdminMethods.Find(call.Method) ?? throw new TypeLoadException("This node does not know the method.");
         call = call.Gateway == targets.OwnGateway ? call with { Gateway = "" } : call;
         Require(caller, method.Operation, isElsewhere: call.Gateway.Length > 0);
+        var row = table.Find(method) ?? throw NotRelayed();
         var values = method.Unpack(call);
-        var by = Require(caller, method.OperationWith(values), isElsewhere: false);
+        var by = Require(caller, row.OperationWith(values), isElsewhere: false);
         try
         {
             var session = await targets.ConnectAsync(call.Gateway, cancellation).ConfigureAwait(false);
-            if (call.Gateway.Length > 0 && IsJudgedAgain(session, method, values))
+            if (call.Gateway.Length > 0 && IsJudgedAgain(session, row))
             {
                 // Another region could reuse the token.
                 caller = caller is null || session.Hello.Role == NodeRole.Hub ? caller : caller with { Credential = CredentialId.WithoutToken(caller.Credential) };
@@ -53,11 +55,16 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
                     .WaitOrAbandonAsync(session).ConfigureAwait(false);
             }
 
-            values = arguments.Bind(method, call.Key, values, caller, by);
+            if (method.Operation == AdminOperation.TakeBackup)
+            {
+                backups.RequireOwnNode(call.Key);
+            }
+
+            values = row.Bind(new(method, call.Key, caller, by), values);
             log.Write(by, method, call.Key, values);
             var result = await method.InvokeAsync(session.Grains, call.Key, values, cancellation).WaitOrAbandonAsync(session)
                 .ConfigureAwait(false);
-            arguments.Learn(values, result);
+            row.Learn(values, result);
             targets.Learn(result);
             return method.Result.Write(result);
         }
@@ -72,17 +79,17 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
     /// The node that gives data judges who gets it. The hub judges changes too, because its rights are the newest. A replica does not:
     /// one that needs steering may lack the right that was given for that.
     /// </summary>
-    private static bool IsJudgedAgain(LinkSession target, AdminMethod method, object?[] values)
+    private static bool IsJudgedAgain(LinkSession target, RelayRow row)
     {
         var canJudge = target.Has(IAdminGrain.Type);
-        if (method.Operation == AdminOperation.TakeBackup || Array.Exists(values, AdminArguments.NamesCaller))
+        if (row.IsJudgedByTarget)
         {
             return canJudge ? true : throw new QuicksilverException(
                 QuicksilverErrorCode.InvalidRequest,
                 $"{target.Hello.Node} runs version 0.3 or older, where this needs a certificate of the cluster. Upgrade the node.");
         }
 
-        return canJudge && target.Hello.Role == NodeRole.Hub && method.Operation != AdminOperation.SeeCluster;
+        return canJudge && target.Hello.Role == NodeRole.Hub && row.Method.Operation != AdminOperation.SeeCluster;
     }
 
     /// <summary>Returns the name of the caller, if it is a principal.</summary>
@@ -90,9 +97,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
     {
         if (caller is null)
         {
-            return operation != AdminOperation.Unspecified
-                ? null
-                : throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, "This call is not relayed. Make it at a gateway port.");
+            return operation != AdminOperation.Unspecified ? null : throw NotRelayed();
         }
 
         if (node.IsEmpty)
@@ -103,4 +108,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
         // Every principal may connect, but that must not show it the other nodes.
         return _gate.Require(caller, isElsewhere && operation == AdminOperation.Connect ? AdminOperation.SeeCluster : operation);
     }
+
+    private static QuicksilverException NotRelayed() =>
+        new(QuicksilverErrorCode.AccessDenied, "This call is not relayed. Make it at a gateway port.");
 }

@@ -1,4 +1,3 @@
-using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -19,21 +18,34 @@ internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<(bool IsSnapshot, NodeId Name), (long Id, long UsedAt)> _sessions = [];
 
-    /// <summary>Requests are made anew, because a gateway or a newer history in them would let the caller fence the hub.</summary>
-    public object Bind(AdminMethod method, object? value) => value switch
+    /// <summary>A backup reads from one node, but a load balancer may send its next call to another one.</summary>
+    public void RequireOwnNode(string key)
     {
-        OpenPullRequest pull when PeerProof.IsOfBackup(pull.Child) =>
-            new OpenPullRequest(Admit(isSnapshot: false, pull.Child), pull.Region, "", pull.Cluster, pull.Position, pull.Chain)
-            {
-                IsBackedUp = pull.IsBackedUp,
-            },
-        OpenSnapshotRequest snapshot when PeerProof.IsOfBackup(snapshot.Child) =>
-            new OpenSnapshotRequest(Admit(isSnapshot: true, snapshot.Child), snapshot.Region, default) { Resumes = snapshot.Resumes },
-        NextPageRequest page => page with { Session = Use(isSnapshot: false, page.Session) },
-        NextBlockRequest block => block with { Session = Use(isSnapshot: true, block.Session) },
-        long closed => Use(isSnapshot: true, closed, isLast: true),
-        _ => throw method.Invalid("arguments"),
-    };
+        if (key != settings.NodeId.Value)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, $"Another node, {settings.NodeId}, now answers here. Run the backup again.");
+        }
+    }
+
+    /// <summary>The request is built again, because a gateway or a newer history in it would let the caller fence the hub.</summary>
+    public OpenPullRequest OpenPull(RelayedCall call, OpenPullRequest pull) => pull is not null && PeerProof.IsOfBackup(pull.Child)
+        ? new(Admit(isSnapshot: false, pull.Child), pull.Region, "", pull.Cluster, pull.Position, pull.Chain) { IsBackedUp = pull.IsBackedUp }
+        : throw call.InvalidArguments();
+
+    /// <inheritdoc cref="OpenPull"/>
+    public OpenSnapshotRequest OpenSnapshot(RelayedCall call, OpenSnapshotRequest snapshot) =>
+        snapshot is not null && PeerProof.IsOfBackup(snapshot.Child)
+            ? new(Admit(isSnapshot: true, snapshot.Child), snapshot.Region, default) { Resumes = snapshot.Resumes }
+            : throw call.InvalidArguments();
+
+    public NextPageRequest NextPage(RelayedCall call, NextPageRequest page) =>
+        page is null ? throw call.InvalidArguments() : page with { Session = Use(isSnapshot: false, page.Session) };
+
+    public NextBlockRequest NextBlock(RelayedCall call, NextBlockRequest block) =>
+        block is null ? throw call.InvalidArguments() : block with { Session = Use(isSnapshot: true, block.Session) };
+
+    public long CloseSnapshot(long session) => Use(isSnapshot: true, session, isLast: true);
 
     private NodeId Admit(bool isSnapshot, NodeId name)
     {
@@ -69,19 +81,11 @@ internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
         }
     }
 
-    /// <summary>Remembers the session that a call has opened, or frees its place if it has opened none.</summary>
-    public void Learn(object?[] values, object? result)
-    {
-        if ((values, result) is ([OpenPullRequest pull], OpenPullAnswer pulled))
-        {
-            Opened((false, pull.Child), pulled.Session);
-        }
-        else if ((values, result) is ([OpenSnapshotRequest snapshot], OpenSnapshotAnswer opened))
-        {
-            Opened((true, snapshot.Child), opened.Session);
-        }
-    }
+    public void Remember(OpenPullRequest pull, OpenPullAnswer answer) => Opened((false, pull.Child), answer.Session);
 
+    public void Remember(OpenSnapshotRequest snapshot, OpenSnapshotAnswer answer) => Opened((true, snapshot.Child), answer.Session);
+
+    /// <summary>Remembers the session that a call has opened, or frees its place if it has opened none.</summary>
     private void Opened((bool IsSnapshot, NodeId Name) key, long id)
     {
         lock (_gate)

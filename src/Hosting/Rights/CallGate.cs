@@ -13,7 +13,8 @@ internal sealed class CallGate(NodeContext node, CertificateRights rights, Right
     public static IServiceCollection AddTo(IServiceCollection services) => services
         .AddSingleton<CallGate>().AddSingleton<RightsTable>().AddSingleton<PassedTokens>()
         .AddSingleton<ReadRules>().AddSingleton<WriteRules>().AddSingleton<PullRules>()
-        .AddSingleton<ReportRules>().AddSingleton<ClusterRules>().AddSingleton<RelayRules>();
+        .AddSingleton<ReportRules>().AddSingleton<ClusterRules>().AddSingleton<RelayRules>()
+        .AddSingleton<RelayTable>().AddSingleton<RelayedBackups>();
 
     /// <param name="connection">Null if it has ended, or is that of a node of version 0.1.</param>
     public Task InvokeAsync(IIncomingGrainCallContext context, GatewayCaller? connection)

@@ -48,7 +48,8 @@ internal abstract record RightsRow(MethodInfo Method)
 
     private static MethodInfo MethodOf(LambdaExpression call) => ((MethodCallExpression)call.Body).Method;
 
-    private static int PositionOf(LambdaExpression call, int parameter)
+    /// <summary>The position among the method's arguments of a parameter of the expression.</summary>
+    public static int PositionOf(LambdaExpression call, int parameter)
     {
         var position = ((MethodCallExpression)call.Body).Arguments.IndexOf(call.Parameters[parameter]);
         return position >= 0 ? position : throw new ArgumentException($"{call} must pass each of its parameters on unchanged.");

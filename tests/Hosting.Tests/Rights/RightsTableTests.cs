@@ -62,7 +62,8 @@ public sealed class RightsTableTests
             bench.Allow($"tool{index}", right);
             object[] samples = [NodeId.Parse("hub-1"), new HubMemberInfo(NodeId.Parse("hub-1"), ""), isForced, "text"];
             var sent = Array.ConvertAll(method.Parameters, parameter => Array.Find(samples, parameter.ParameterType.IsInstanceOfType));
-            var may = AdminRights.For(method.OperationWith(sent)).Contains(right);
+            var relayed = bench.Services.GetRequiredService<RelayTable>().Find(method)!;
+            var may = AdminRights.For(relayed.OperationWith(sent)).Contains(right);
             var call = await bench.CallAsync($"tool{index}", method.Info, sent);
             Assert.Equal((method.Name, right, may || mode == "log"), (method.Name, right, call.Passed is not null));
             Assert.Equal((method.Name, right, !may), (method.Name, right, bench.Log.Has($"'tool{index}' may not")));

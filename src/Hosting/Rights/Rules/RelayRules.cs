@@ -9,7 +9,7 @@ namespace Quicksilver.Hosting;
 /// The rule for administration that a region or a dashboard passes on. The request that it allows always names a principal, whose own
 /// rights <see cref="AdminHandler"/> then judges.
 /// </summary>
-internal sealed class RelayRules(ReadRules reads, PassedTokens tokens)
+internal sealed class RelayRules(ReadRules reads, PassedTokens tokens, RelayTable table)
 {
     /// <param name="sent">Its principal is null if the caller acts for itself.</param>
     public async ValueTask<Decision<(CallerIdentity?, AdminCall)>> NeedsTokenOrSameRightAsync(
@@ -21,12 +21,13 @@ internal sealed class RelayRules(ReadRules reads, PassedTokens tokens)
             return Decision.Allow(sent);
         }
 
-        if (AdminMethods.Find(sent.Call.Method) is not { } method || (sent.Principal is null && who.Name.IsNode))
+        if (AdminMethods.Find(sent.Call.Method) is not { } method || table.Find(method) is not { } row
+            || (sent.Principal is null && who.Name.IsNode))
         {
             return Refusal.Of(AdminOperation.Unspecified);
         }
 
-        var operation = method.OperationWith(method.Unpack(sent.Call));
+        var operation = row.OperationWith(method.Unpack(sent.Call));
         if (sent.Principal is null)
         {
             sent.Principal = new(who.Name.Principal, CredentialId.Certificate, null);
