@@ -19,9 +19,11 @@ internal sealed record ApiError(int Http, StatusCode Grpc, string Code, string M
     public WriteOutcome Outcome { get; private init; }
 
     /// <summary>What to log if the caller is unknown or lacks a right; else null.</summary>
-    public string? Refusal => Grpc is StatusCode.Unauthenticated or StatusCode.PermissionDenied ? Message
-        : Code == nameof(QuicksilverErrorCode.GuardRefused) ? RefusedOverride.Find(Message)
-        : null;
+    public string? Refusal => Grpc is StatusCode.Unauthenticated or StatusCode.PermissionDenied
+        ? Message
+        : RefusedOverride.Find(Reasons, Message);
+
+    public ErrorReasons Reasons { get; private init; }
 
     public OperationId? Operation { get; private init; }
 
@@ -44,7 +46,10 @@ internal sealed record ApiError(int Http, StatusCode Grpc, string Code, string M
     {
         // Whoever does not read the outcome must not take it for a failure. But what another try cannot change is not to be tried again.
         var (http, grpc) = StatusOf(e is { Outcome: WriteOutcome.Unknown, IsTransient: true } ? QuicksilverErrorCode.OutcomeUnknown : e.Code);
-        return new(http, grpc, e.Code.ToString(), e.Message) { Outcome = e.Outcome, Operation = e.OperationId, RetryAfter = e.RetryAfter };
+        return new(http, grpc, e.Code.ToString(), e.Message)
+        {
+            Outcome = e.Outcome, Operation = e.OperationId, RetryAfter = e.RetryAfter, Reasons = e.Reasons,
+        };
     }
 
     private static (int Http, StatusCode Grpc) StatusOf(QuicksilverErrorCode code) => code switch

@@ -623,6 +623,8 @@ components:
               detail: { type: string }
               outcome: { type: string, enum: [NotCommitted, Unknown], description: "Writes: whether it may have happened" }
               operation: { type: string, description: "Writes: the operation ID. Retry writes of keys with it" }
+              reasons: { type: array, items: { type: string }, description: "More exact causes of some errors, for example Overridable. Ignore unknown ones" }
+              summary: { type: string, description: "With the reason Overridable: `detail` without the advice on how to override the guard" }
               condition: { type: integer, description: Index of the condition that did not hold }
               revision: { type: integer, format: int64, description: "The revision of its key, 0 if the key does not exist. Missing if the `ETag` is from before a restore" }
   schemas:

@@ -305,14 +305,14 @@ public static class QsCommand
         }
 
         if (e.Code == QuicksilverErrorCode.AccessDenied && Needs.Of(parsed).Operation == AdminOperation.ManageAccess
-            && !message.Contains("--access", StringComparison.Ordinal))
+            && !KnownTexts.NamesAccessRight(message))
         {
             message += " This command needs the right --access.";
         }
 
         if (invocation.Resumption is not null)
         {
-            message = message.Replace("Nothing was changed by this call", "That transaction was not written", StringComparison.Ordinal);
+            message = KnownTexts.ReplaceNothingChangedByCall(message, "That transaction was not written");
         }
 
         if (e.OperationId is not { } id)
@@ -336,7 +336,7 @@ public static class QsCommand
             : invocation.Resumption ?? invocation.ForErrors(
                 plain: "Check whether the change was made before you run the command again.",
                 released: "Look what is there, then run the command again.");
-        Complain(invocation, message.Replace(CommitRetryPolicy.AskAgainWith(id), advice, StringComparison.Ordinal));
+        Complain(invocation, KnownTexts.ReplaceRetryAdvice(message, id.ToString(), advice));
         if (takesId && code == ExitCodes.Unknown)
         {
             invocation.Errors.WriteLine($"operation id: {id}");

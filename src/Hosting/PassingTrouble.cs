@@ -28,13 +28,13 @@ internal static class PassingTrouble
         // A clock that is far ahead looks exactly like a certificate that has expired.
         ConfigurationException { Key: var key } => hasRun && (key == "Quicksilver:Security" || key == KnownSettings.Authority.Name),
         PortInUseException port => hasRun && (port.IsTaken || port.HasNoAddress),
-        StorageException { Fault: StorageFault.InUse } or SocketException or OutOfMemoryException => true,
+        StorageException { Fault: StorageFault.InUse } or StorageException { NeedsSpace: true } or SocketException or OutOfMemoryException => true,
         StorageException { Fault: StorageFault.Io } when NamesFullDisk(e.Message) => true,
         IOException io when LocalDisk.IsFull(io) => true,
         _ => e.InnerException is { } inner && MayPass(inner, hasRun),
     };
 
-    /// <summary>RocksDB gives only the text of the error. The last phrase is the store's, when compactions have stalled.</summary>
+    /// <summary>RocksDB gives only the text of the error.</summary>
     private static bool NamesFullDisk(string message) => Array.Exists(
-        ["No space left", "quota exceeded", "Free disk space"], phrase => message.Contains(phrase, StringComparison.OrdinalIgnoreCase));
+        ["No space left", "quota exceeded"], phrase => message.Contains(phrase, StringComparison.OrdinalIgnoreCase));
 }

@@ -223,7 +223,7 @@ public static class QuicksilverProcess
     {
         var inner = Innermost(e);
         if (inner is not (Storage.StorageException { Fault: Storage.StorageFault.Io } or IOException or UnauthorizedAccessException)
-            || inner.Message.EndsWith("restart this node.", StringComparison.Ordinal))
+            || inner is Storage.StorageException { HasAdvice: true })
         {
             return inner.Message;
         }

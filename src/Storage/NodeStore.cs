@@ -325,7 +325,10 @@ public sealed class NodeStore : IDisposable
             throw new StorageException(
                 StorageFault.Io,
                 $"The database in '{_database.Path}' cannot store more: {backlog.Files} table files wait to be merged and {backlog.Memtables} memtables to be written, without progress ({_database.BackgroundErrors} background errors). "
-                + $"The disk has {Disk.FreeBytes >> 20} MiB left. Free disk space, or replace the disk if it fails, then restart this node.");
+                + $"The disk has {Disk.FreeBytes >> 20} MiB left. Free disk space, or replace the disk if it fails, then restart this node.")
+            {
+                NeedsSpace = true, HasAdvice = true,
+            };
         }
     }
 

@@ -22,4 +22,10 @@ public enum StorageFault
 public sealed class StorageException(StorageFault fault, string message, Exception? inner = null) : Exception(message, inner)
 {
     public StorageFault Fault { get; } = fault;
+
+    /// <summary>True if the store has found that free disk space may end the trouble.</summary>
+    internal bool NeedsSpace { get; init; }
+
+    /// <summary>True if the message ends with the next step. An exception that quotes its cause has the advice of that cause.</summary>
+    internal bool HasAdvice { get; init; } = inner is StorageException { HasAdvice: true };
 }

@@ -84,7 +84,9 @@ public sealed class ContractManifestTests
             }
         }
 
-        foreach (var type in Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).Where(type => type.IsEnum).OrderBy(type => type.FullName, StringComparer.Ordinal))
+        Type[] reasons = [typeof(ErrorReasons), typeof(ReaderReasons)];
+        var enums = Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).Where(type => type.IsEnum).Concat(reasons);
+        foreach (var type in enums.OrderBy(type => type.FullName, StringComparer.Ordinal))
         {
             text.Append('\n').Append("enum ").Append(type.Name).Append(" : ").Append(Enum.GetUnderlyingType(type).Name).Append('\n');
             foreach (var value in Enum.GetValues(type))

@@ -60,7 +60,7 @@ public sealed class AbsentNodesTests
         Assert.Empty(_absent.GatewaysToTry(found));
         Assert.Equal(
             [
-                new("hub-1", $"runs, but hub-0 cannot reach its gateway port at {Entry("hub-1").LocalGateway}"),
+                new("hub-1", $"runs, but hub-0 cannot reach its gateway port at {Entry("hub-1").LocalGateway}") { ReportedBy = "hub-0" },
                 new Unreachable("hub-2", "is starting: copying"),
             ],
             _absent.Describe(found));

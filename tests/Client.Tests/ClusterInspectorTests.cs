@@ -47,7 +47,7 @@ public sealed class ClusterInspectorTests
     [InlineData("127.0.0.1:30001 does not respond (Connection refused)", "does not respond (Connection refused)")]
     [InlineData("the connection to 127.0.0.1:30001 was lost", "the connection to 127.0.0.1:30001 was lost")]
     public void An_unreachable_gateway_is_named_once(string trouble, string expected) =>
-        Assert.Equal(expected, ClusterInspector.WhyNot("127.0.0.1:30001", trouble));
+        Assert.Equal(expected, KnownTexts.WithoutGateway("127.0.0.1:30001", trouble));
 
     private static async Task AdvanceAsync(FakeTimeProvider time, Task task)
     {

@@ -43,7 +43,8 @@ public sealed class SerializerTests : IDisposable
         KeyspaceSettings.Default, Keyspace, new SessionToken(Cluster, Position), new WatchCursor(Cluster, new(5), Position),
         CommitOutcome.Committed(new(5)), CommitOutcome.Unchanged(new(6)), CommitOutcome.ConditionFailed(3, new(7)), CommitOutcome.OperationIdReused,
         CommitOutcome.Expired, CommitOutcome.FromFuture, CommitOutcome.KeyspaceNotFound, CommitOutcome.KeyspaceExists(new(8)),
-        CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.Guarded("no"), CommitOutcome.UploadAgain,
+        CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.UploadAgain,
+        CommitOutcome.Guarded("no") with { StatedReasons = ErrorReasons.Overridable | ErrorReasons.DeletesGuard },
         new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"], Proof) { Newest = Position.History, IsBackedUp = true, AcceptsStubs = true, RestoreProof = Proof },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain) { Roster = "nodes" },
         new SourceDescription(Node, Cluster, Position, new(4), TimeSpan.FromSeconds(3), [Node]), new SourceDescription(Node, Cluster, Position, new(4), null, []),
@@ -87,7 +88,7 @@ public sealed class SerializerTests : IDisposable
         Status with
         {
             Unreached = ["hub-1 port"], Invited = ["hub-2"], Revocation = "Run", RevokedNodes = [new("eu-0", "key", "Run")],
-            Setup = "joined", RaftEndpoint = "10.0.0.1:32000",
+            Setup = "joined", RaftEndpoint = "10.0.0.1:32000", AwaitsMove = true,
         },
         Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
@@ -136,9 +137,10 @@ public sealed class SerializerTests : IDisposable
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
-            RecentRequests = new(5, 1), Unused = [new("sale", 7)],
+            RecentRequests = new(5, 1), Unused = [new("sale", 7)], Reasons = ReaderReasons.FailingChecks,
         },
         new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
+        Reader with { Reasons = ReaderReasons.Other | ReaderReasons.CatchingUp },
         new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
         new OperationTotals("GET /", default, default, default) { Pace = new() { Successes = 3 } },
         new OperationPace { Successes = 6, Redirects = 5, Errors = 4, Lately = 3, Active = 2, Steady = 1, Pause = 30 },

@@ -61,6 +61,7 @@ public sealed class WriteStallTests : IDisposable
         Assert.Equal(StorageFault.Io, e.Fault);
         Assert.Contains($"'{data.DatabasePath}'", e.Message, StringComparison.Ordinal);
         Assert.Contains("40 MiB left. Free disk space", e.Message, StringComparison.Ordinal);
+        Assert.True(e is { NeedsSpace: true, HasAdvice: true });
         Assert.Same(e, store.Failure);
         using (var row = store.ReadLatest(ColumnFamily.Data, [0]))
         {

@@ -71,7 +71,8 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
                     bound.IsCancellationRequested
                         ? $"The connection to {session.Gateway} was lost."
                         : $"{ReasonOf(e).TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.");
-            throw new QuicksilverException(code, message, inner: e);
+            var stated = ReasonNames.FromHeader<ErrorReasons>(e.Trailers.GetValue(ReasonNames.Header));
+            throw new QuicksilverException(code, message, inner: e) { Reasons = KnownTexts.ReasonsOfRefusal(stated, message) };
         }
     }
 

@@ -108,6 +108,11 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
             trailers.Add("quicksilver-retry-after-ms", pause.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture));
         }
 
+        if (error.Reasons != ErrorReasons.None)
+        {
+            trailers.Add(ReasonNames.Header, ReasonNames.ToHeader(error.Reasons));
+        }
+
         return new(new(error.Grpc, error.Message), trailers);
     }
 }

@@ -232,7 +232,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             : await caller.Node.CommitKeyspacesAsync(commands, context.CancellationToken).ConfigureAwait(false);
         foreach (var outcome in answer.Outcomes)
         {
-            var refusal = outcome.IsGuarded ? RefusedOverride.Find(outcome.Problem) : outcome.Problem;
+            var refusal = outcome.IsGuarded ? RefusedOverride.Find(outcome.Reasons, outcome.Problem) : outcome.Problem;
             NoteRefusal(context, outcome.Kind == CommitKind.Denied && refusal is not null, refusal);
         }
 

@@ -234,5 +234,21 @@ internal static class JsonAnswers
         {
             json.WriteString("operation", id.ToString());
         }
+
+        if (error.Reasons != ErrorReasons.None)
+        {
+            json.WriteStartArray("reasons");
+            foreach (var name in ReasonNames.Of(error.Reasons))
+            {
+                json.WriteStringValue(name);
+            }
+
+            json.WriteEndArray();
+        }
+
+        if (error.Reasons.HasFlag(ErrorReasons.Overridable))
+        {
+            json.WriteString("summary", KnownTexts.WithoutOverrideAdvice(error.Message));
+        }
     }
 }

@@ -48,7 +48,8 @@ internal static class ReportApi
         parameters.ThrowIfUnknown();
         var caller = await node.CallAsync(context, writes: 0).ConfigureAwait(false);
         var keyspace = KeyspaceName.Parse(target[..^ReaderReport.Route.Length]);
-        var report = Read(await RequestBody.ReadJsonAsync(context, MaxBodyBytes).ConfigureAwait(false));
+        var reasons = ReasonNames.FromHeader<ReaderReasons>(context.Request.Headers[ReasonNames.Header]);
+        var report = Read(await RequestBody.ReadJsonAsync(context, MaxBodyBytes).ConfigureAwait(false), reasons);
         var reload = await reports.ReportAsync(caller, keyspace, report, context.RequestAborted).ConfigureAwait(false);
         await HttpApi.WriteJsonAsync(context, HttpApi.Json, json =>
         {
@@ -111,7 +112,7 @@ internal static class ReportApi
         }
     }
 
-    private static ReaderReport Read(ReadOnlyMemory<byte> body)
+    private static ReaderReport Read(ReadOnlyMemory<byte> body, ReaderReasons reasons)
     {
         try
         {
@@ -125,7 +126,7 @@ internal static class ReportApi
             {
                 Application = fields.Text("application") ?? "", IsStarting = fields.Flag("starting"), IsCrashed = fields.Flag("crashed"),
                 Prefixes = [.. fields.Texts("prefixes", ReaderReport.MaxPrefixes)],
-                Causes = [.. fields.Texts("causes", ReaderReport.MaxCauses)],
+                Causes = [.. fields.Texts("causes", ReaderReport.MaxCauses)], Reasons = reasons,
                 Requests = new(fields.Count("requests"), fields.Count("failedRequests")),
                 RecentRequests = new(fields.Count("recentRequests"), fields.Count("recentFailedRequests")),
                 Operations = fields.Take("operations") is { } operations ? ReadOperations(operations) : null,

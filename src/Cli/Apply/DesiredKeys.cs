@@ -62,7 +62,7 @@ internal sealed class DesiredKeys(InputOptions options)
             }
             catch (Exception e) when (e is FormatException or InvalidDataException or DecoderFallbackException)
             {
-                Problems.Add($"{file.Path}: {e.Message.Split(" Nothing was imported.")[0]}");
+                Problems.Add($"{file.Path}: {KnownTexts.WithoutImportAdvice(e.Message)}");
             }
         }
 

@@ -91,7 +91,7 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
             plain: $"The command stopped after {English.Count(CommittedKeys, "key")}, at revision {Revision}. "
                 + "Plan and apply again for the rest. ",
             released: $"It stopped after {CommittedKeys} keys, at revision {Revision}. Plan and apply again for the rest. ")
-            + e.Message.Replace("Nothing was changed", "Nothing more was changed", StringComparison.Ordinal),
+            + KnownTexts.ReplaceNothingChanged(e.Message, "Nothing more was changed"),
         e.Outcome == WriteOutcome.Unknown ? WriteOutcome.Unknown : WriteOutcome.Committed, e)
     {
         OperationId = e.Outcome == WriteOutcome.Unknown ? e.OperationId : null,

@@ -110,7 +110,7 @@ internal static class InviteCommands
                     [], [Mutation.Put(InvitationSeal.RowOf(JoinToken.IdOf(secret)), seal, null, kept)], cancellation: run.Cancellation);
             }
         }
-        catch (QuicksilverException e) when (e.Message.Contains(AccessRows.RolePrefix + "NAME", StringComparison.Ordinal))
+        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.UnknownAccessRow))
         {
             // Below the feature level, the hub answers as earlier versions do: it lists the keys that it knows.
             throw new InvalidDataException("This hub cannot invite machines yet. Upgrade all nodes, then run qs hub upgrade.", e);

@@ -54,7 +54,7 @@ internal static class RevocationCommands
             await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
         }
-        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && e.Message.Contains(AccessPolicy.RolePrefix + "NAME", StringComparison.Ordinal))
+        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.UnknownAccessRow))
         {
             // Below the feature level the hub answers as earlier versions do: it lists the keys that it knows.
             await run.Errors.WriteLineAsync("qs: This hub cannot revoke certificates yet. Upgrade all nodes, then run qs hub upgrade.");

@@ -81,7 +81,7 @@ internal sealed class LoginSession(LoginFile file, SavedLogin first)
         catch (LoginException e) when (saved is not null && (context is not null || gateways is not null))
         {
             // A plain sign-in would go to the current cluster.
-            throw new LoginException(e.Message.Replace("'qs login'", $"'qs login --context {saved.Context}'", StringComparison.Ordinal), e.ExitCode);
+            throw new LoginException(KnownTexts.WithLoginContext(e.Message, saved.Context), e.ExitCode);
         }
         catch (OperationCanceledException)
         {

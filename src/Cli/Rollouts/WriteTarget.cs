@@ -123,8 +123,8 @@ internal sealed class WriteTarget(Invocation run, string keyspace, string? pushe
             // The operation id of the order must not be offered for a retry of the write.
             var cause = e as QuicksilverException ?? e.InnerException as QuicksilverException;
             var text = cause?.Message ?? "The command was interrupted.";
-            text = cause?.OperationId is { } id ? text.Replace(CommitRetryPolicy.AskAgainWith(id), "", StringComparison.Ordinal) : text;
-            Say(text.Replace("Nothing was changed", "Nothing was pushed", StringComparison.Ordinal)
+            text = cause?.OperationId is { } id ? KnownTexts.ReplaceRetryAdvice(text, id.ToString(), "") : text;
+            Say(KnownTexts.ReplaceNothingChanged(text, "Nothing was pushed")
                 + (cause?.Code == QuicksilverErrorCode.AccessDenied ? $" {RightsFor(name)}" : ""));
             return isOrdered && cause?.Outcome != WriteOutcome.NotCommitted ? ExitCodes.Unknown : ExitCodes.Error;
         }

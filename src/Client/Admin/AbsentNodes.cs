@@ -90,7 +90,7 @@ internal sealed class AbsentNodes
             if (names.Contains(name))
             {
                 var endpoint = entry is null ? "" : $" at {entry.LocalGateway}";
-                yield return new(name, $"runs, but {_silent[name]} cannot reach its gateway port{endpoint}");
+                yield return new(name, $"runs, but {_silent[name]} cannot reach its gateway port{endpoint}") { ReportedBy = _silent[name] };
             }
             else if (_starting.TryGetValue(name, out var starting))
             {

@@ -8,7 +8,14 @@ namespace Quicksilver.Client;
 
 /// <summary>A gateway or node that did not answer.</summary>
 [GenerateSerializer, Alias("qs.Unreachable")]
-public sealed record Unreachable([property: Id(0)] string Address, [property: Id(1)] string Why);
+public sealed record Unreachable([property: Id(0)] string Address, [property: Id(1)] string Why)
+{
+    /// <summary>For a node that runs, the name of the peer that cannot reach it; otherwise null.</summary>
+    [Id(2)] internal string? ReportedBy { get; init; }
+
+    /// <summary>True for a gateway that has answered, but has not said which nodes are missing.</summary>
+    [Id(3)] internal bool IsPartial { get; init; }
+}
 
 /// <summary>What an inspection found.</summary>
 [GenerateSerializer, Alias("qs.Inspection")]
@@ -236,8 +243,4 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     }
 
     private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay, Remembered = Remembered };
-
-    /// <summary>What is wrong with a gateway that is named beside it.</summary>
-    internal static string WhyNot(string gateway, string trouble) =>
-        trouble.StartsWith(gateway + " ", StringComparison.Ordinal) ? trouble[(gateway.Length + 1)..] : trouble;
 }

@@ -391,7 +391,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             if (!answer.Place.IsReported || gateways.Contains(gateway))
             {
                 _unreachable.Add(new(
-                    gateway, answer.Failure is QuicksilverException ? ClusterInspector.WhyNot(gateway, Begin(gateway).Link.Trouble) : Diagnosis.InShort(answer.Failure!.Message)));
+                    gateway, answer.Failure is QuicksilverException ? KnownTexts.WithoutGateway(gateway, Begin(gateway).Link.Trouble) : Diagnosis.InShort(answer.Failure!.Message)));
             }
 
             return [];
@@ -400,7 +400,8 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         // A node that relays can fail one call and pass the next. The result must not look whole then.
         if (answer.Failure is { } partial)
         {
-            _unreachable.Add(new(answer.Place.Gateway, $"has not said which nodes are missing: {Diagnosis.InShort(partial.Message)}"));
+            var why = $"has not said which nodes are missing: {Diagnosis.InShort(partial.Message)}";
+            _unreachable.Add(new(answer.Place.Gateway, why) { IsPartial = true });
         }
 
         _overview ??= answer.Overview;

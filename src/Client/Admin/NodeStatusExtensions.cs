@@ -1,35 +1,18 @@
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>What follows from the status of a node, also of one of an older build.</summary>
 public static class NodeStatusExtensions
 {
-    private static readonly (string Beginning, NodeCondition Condition)[] Sentences =
-    [
-        ("leading", NodeCondition.Leading),
-        ("following", NodeCondition.Following),
-        ("no leader", NodeCondition.NoLeader),
-        ("pulling", NodeCondition.Pulling),
-        ("bootstrapping", NodeCondition.Bootstrapping),
-        ("connecting", NodeCondition.Connecting),
-        ("retrying", NodeCondition.Retrying),
-        ("disconnected", NodeCondition.Disconnected),
-        ("paused", NodeCondition.Paused),
-        ("stopped", NodeCondition.Stopped),
-        ("disk nearly full", NodeCondition.DiskFull),
-        ("storage failed", NodeCondition.StorageFailed),
-        ("corrupted", NodeCondition.Corrupted),
-        ("fenced", NodeCondition.Fenced),
-    ];
-
     /// <summary>What the node is doing. An older one only says it in a sentence.</summary>
     public static NodeCondition GetCondition(this NodeStatus node)
     {
         ArgumentNullException.ThrowIfNull(node);
         return node.Condition != NodeCondition.Unspecified
             ? node.Condition
-            : Array.Find(Sentences, sentence => node.State.StartsWith(sentence.Beginning, StringComparison.Ordinal)).Condition;
+            : Enum.Parse<NodeCondition>(KnownTexts.ConditionOf(node.State) ?? nameof(NodeCondition.Unspecified));
     }
 
     /// <summary>How well the node is, by what it says of itself.</summary>

@@ -98,7 +98,7 @@ internal static class OverviewSummary
         // The relay alone is connected to the outside: the others go on pulling from it.
         if (IsInSync(lag, behind) && !conditions.TrueForAll(condition => condition == NodeCondition.Disconnected))
         {
-            return "in sync";
+            return RegionOverview.InSync;
         }
 
         return conditions.Contains(NodeCondition.Disconnected) ? "disconnected"

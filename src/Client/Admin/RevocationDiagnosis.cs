@@ -38,8 +38,7 @@ internal static class RevocationDiagnosis
         return
         [
             .. from one in unreachable
-               where !revoked.Contains(one.Address)
-                   && !revoked.Exists(name => one.Why.StartsWith($"runs, but {name} ", StringComparison.Ordinal))
+               where !revoked.Contains(one.Address) && !revoked.Exists(name => name == one.ReportedBy)
                let why = nodes.Any(node => node.Node.Value == one.Address) ? null : OfAbsent(one.Address, nodes)
                select one with { Why = why ?? one.Why },
         ];

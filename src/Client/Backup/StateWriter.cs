@@ -177,7 +177,7 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
                 return await StateCopy.OpenAsync(node, resumes, time, cancellation).ConfigureAwait(false);
             }
             catch (QuicksilverException e)
-                when (e.Message.Contains(BackupSource.Busy, StringComparison.Ordinal) && waited < BusyPatience && node.Node == Source.Node)
+                when (e.Reasons.HasFlag(ErrorReasons.BusyWithBackup) && waited < BusyPatience && node.Node == Source.Node)
             {
                 if (waited == TimeSpan.Zero)
                 {

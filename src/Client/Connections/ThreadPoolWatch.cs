@@ -31,14 +31,14 @@ internal static class ThreadPoolWatch
     /// <summary>Returns the same error with the application's share in it, if a call has run out of time while the pool was starved.</summary>
     public static QuicksilverException? Explain(QuicksilverException e, in Deadline deadline)
     {
-        const string Cause = "The thread pool of this application was starved meanwhile, so the nodes may have answered in time.";
         var isLate = e.Code is QuicksilverErrorCode.Unavailable or QuicksilverErrorCode.OutcomeUnknown or QuicksilverErrorCode.DeadlineExceeded;
-        if (!isLate || !WasStarvedWithin(deadline.Limit) || e.Message.Contains(Cause, StringComparison.Ordinal))
+        if (!isLate || !WasStarvedWithin(deadline.Limit) || KnownTexts.NamesStarvedPool(e.Message))
         {
             return null;
         }
 
-        var message = $"{e.Message} {Cause} It has {ThreadPool.ThreadCount} threads, and {ThreadPool.PendingWorkItemCount} work items wait. "
+        var message = $"{e.Message} {KnownTexts.StarvedPool} "
+            + $"It has {ThreadPool.ThreadCount} threads, and {ThreadPool.PendingWorkItemCount} work items wait. "
             + "Await calls instead of blocking on them, or read from a live table.";
         return new(e.Code, message, e.Outcome, e.InnerException) { OperationId = e.OperationId, RetryAfter = e.RetryAfter, Position = e.Position };
     }

@@ -324,19 +324,19 @@ internal sealed class Importer
                 await _writer.CommitAloneAsync(rows).ConfigureAwait(false);
             }
         }
-        catch (QuicksilverException e) when (IsGuardRefusal(e, DeleteLimits.TooMuchWork))
+        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.TooMuchWork))
         {
             await WriteInBatchesAsync(rows).ConfigureAwait(false);
             await _writer.FlushAsync().ConfigureAwait(false);
         }
         catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes
-            && (e.Code == QuicksilverErrorCode.AccessDenied || IsGuardRefusal(e, $"The guard '{DeleteLimits.Word}'")))
+            && (e.Code == QuicksilverErrorCode.AccessDenied || e.Reasons.HasFlag(ErrorReasons.DeletesGuard)))
         {
             // Invariant: deletions that the hub has refused together are not sent again, because smaller batches could pass.
             await WritePutsAsync(rows).ConfigureAwait(false);
             if (rows.Exists(row => !row.IsPut))
             {
-                var text = e.Message.Replace("Nothing was changed by this call", "No key was deleted", StringComparison.Ordinal);
+                var text = KnownTexts.ReplaceNothingChangedByCall(e.Message, "No key was deleted");
                 throw new QuicksilverException(e.Code, text, e.Outcome, e);
             }
         }
@@ -347,9 +347,6 @@ internal sealed class Importer
         await WriteInBatchesAsync(rows.FindAll(row => row.IsPut)).ConfigureAwait(false);
         await _writer.FlushAsync().ConfigureAwait(false);
     }
-
-    private static bool IsGuardRefusal(QuicksilverException e, string text) =>
-        e.Code == QuicksilverErrorCode.GuardRefused && e.Message.Contains(text, StringComparison.Ordinal);
 
     private Task ConfirmAsync(ImportRow skipped)
     {

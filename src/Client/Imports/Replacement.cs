@@ -130,7 +130,7 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
     /// <summary>The cause speaks only of the last transaction, and may offer its operation id, which a replacement does not take.</summary>
     private static QuicksilverException Interrupted(QuicksilverException cause, ImportTally tally)
     {
-        var text = cause.OperationId is { } id ? cause.Message.Replace(CommitRetryPolicy.AskAgainWith(id), "", StringComparison.Ordinal) : cause.Message;
+        var text = cause.OperationId is { } id ? KnownTexts.ReplaceRetryAdvice(cause.Message, id.ToString(), "") : cause.Message;
         var unknown = tally.Unknown > 0 ? $", and perhaps {tally.Unknown} more" : "";
         var advice = cause.Code == QuicksilverErrorCode.GuardRefused ? "" : " It is safe to repeat.";
         return new(

@@ -105,7 +105,7 @@ internal sealed partial class KeyspaceHistory
         var isUnknown = e.Outcome == WriteOutcome.Unknown;
         return new(
             e.Code,
-            $"The undo has stopped after {done.Keys} keys in {done.Transactions} transactions, the last at revision {done.Revision}. Plan it again for the rest. {e.Message.Replace("Nothing was changed", "Nothing more was changed", StringComparison.Ordinal)}",
+            $"The undo has stopped after {done.Keys} keys in {done.Transactions} transactions, the last at revision {done.Revision}. Plan it again for the rest. {KnownTexts.ReplaceNothingChanged(e.Message, "Nothing more was changed")}",
             isUnknown ? WriteOutcome.Unknown : WriteOutcome.Committed, e)
         {
             OperationId = isUnknown ? e.OperationId : null, RetryAfter = e.RetryAfter,
@@ -177,7 +177,10 @@ internal sealed partial class KeyspaceHistory
                 QuicksilverErrorCode.GuardRefused,
                 $"The undo deletes {deleted} keys, and the guard '{DeleteLimits.Word}' of keyspace '{Name}' refuses to delete so many. "
                 + $"Nothing was changed. {DeleteGuard.Advise(verdict, "--override-guard (.NET: OverrideGuard = true)")}",
-                WriteOutcome.NotCommitted);
+                WriteOutcome.NotCommitted)
+            {
+                Reasons = ErrorReasons.DeletesGuard | (verdict == GuardVerdict.Refused ? ErrorReasons.Overridable : ErrorReasons.OverrideDenied),
+            };
         }
     }
 

@@ -87,7 +87,7 @@ internal static class Wire
         Problem = report.Problem ?? "", Shutdown = report.IsShutdown, Application = report.Application, Prefixes = { report.Prefixes },
         Causes = { report.Causes }, Starting = report.IsStarting, Crashed = report.IsCrashed, Requests = report.Requests.Total,
         FailedRequests = report.Requests.Failed, RecentRequests = report.Requests.Recent, RecentFailedRequests = report.Requests.RecentFailed,
-        Operations = { report.Operations.Select(ToWire) },
+        Operations = { report.Operations.Select(ToWire) }, Reasons = (uint)report.Reasons,
         Unused = { report.Unused.Select(one => new ReportedUnusedKey { Key = one.Key, DueAt = one.DueAt }) },
     };
 
@@ -102,7 +102,7 @@ internal static class Wire
         {
             Application = report.Application, Prefixes = [.. report.Prefixes], Causes = [.. report.Causes], IsStarting = report.Starting,
             IsCrashed = report.Crashed, Requests = new(report.Requests, report.FailedRequests),
-            RecentRequests = new(report.RecentRequests, report.RecentFailedRequests),
+            RecentRequests = new(report.RecentRequests, report.RecentFailedRequests), Reasons = (ReaderReasons)report.Reasons,
             Operations = [.. report.Operations.Take(RequestCounter.MaxReported).Select(ToCount)],
             Unused = report.Unused.Count == 0 ? null : [.. report.Unused.Select(one => new UnusedKey(one.Key, one.DueAt))],
         }
@@ -111,8 +111,12 @@ internal static class Wire
     public static Outcome ToWire(this CommitOutcome outcome) => new()
     {
         Kind = (uint)outcome.Kind, Revision = outcome.Revision.Value, Index = outcome.Index, Problem = outcome.Problem ?? "",
+        Reasons = (uint)outcome.StatedReasons,
     };
 
     public static CommitOutcome ToOutcome(this Outcome outcome) =>
-        CommitOutcome.Of((CommitKind)(byte)outcome.Kind, new(outcome.Revision), outcome.Index, outcome.Problem.ToProblem());
+        CommitOutcome.Of((CommitKind)(byte)outcome.Kind, new(outcome.Revision), outcome.Index, outcome.Problem.ToProblem()) with
+        {
+            StatedReasons = (ErrorReasons)(ushort)outcome.Reasons,
+        };
 }

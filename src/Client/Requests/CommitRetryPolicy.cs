@@ -85,10 +85,7 @@ internal sealed class CommitRetryPolicy(
         return new(MayHaveHappened || isKnownId ? Uncertain(why, AskAgain) : NotDone(why, atLeast), null, why);
     }
 
-    private string AskAgain => ifUnknown ?? AskAgainWith(operationId);
-
-    /// <summary>What a program can do where the outcome of its write is not known.</summary>
-    internal static string AskAgainWith(OperationId operationId) => $"Retry the same write with WriteOptions.OperationId = {operationId}.";
+    private string AskAgain => ifUnknown ?? KnownTexts.RetryAdvice(operationId.ToString());
 
     private QuicksilverException Uncertain(string why, string whatNext) =>
         new(QuicksilverErrorCode.OutcomeUnknown, $"The outcome of the write is unknown: {why.TrimEnd('.')}. {whatNext}", WriteOutcome.Unknown)

@@ -78,12 +78,5 @@ internal readonly record struct UnusedChange(string Key, long Revision, long Due
 /// <param name="Text">Sentences for operators.</param>
 internal sealed record ReaderFault(string? Cause, string Text)
 {
-    /// <summary>A problem starts with this if the reader uses none of a revision. Receipts rely on it, also for released packages.</summary>
-    public const string RejectedRevision = "Revision ";
-
-    /// <summary>A problem starts with this if only health checks fail.</summary>
-    public const string FailingChecks = "Failing health checks: ";
-
-    /// <summary>A problem ends with this if it is blamed on a revision that a part of the reader lacks. Receipts rely on it.</summary>
-    public const string CatchingUp = " It is still catching up.";
+    public ReaderReasons Reason { get; init; } = ReaderReasons.Other;
 }

@@ -15,7 +15,7 @@ internal sealed class ReaderParts(string copy, (StateReporter Part, ReaderState 
 
     /// <summary>A rejected revision comes first, because receipts look for it there.</summary>
     public IEnumerable<ReaderFault> Faults => parts.SelectMany(one => one.Served.Faults)
-        .OrderByDescending(fault => fault.Text.StartsWith(ReaderFault.RejectedRevision, StringComparison.Ordinal));
+        .OrderByDescending(fault => fault.Reason == ReaderReasons.RejectedRevision);
 
     /// <summary>Each part has its own binding to the same host.</summary>
     public ReportingHost Host => All.Select(part => part.Host).MinBy(host => host.IsStarting)!;

@@ -82,8 +82,8 @@ internal sealed class ReportingHost
         try
         {
             var failing = await find(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
-            var text = $"{ReaderFault.FailingChecks}{string.Join(", ", failing)}.";
-            return [.. failing.Select(name => new ReaderFault($"check {name}", text))];
+            var text = $"Failing health checks: {string.Join(", ", failing)}.";
+            return [.. failing.Select(name => new ReaderFault($"check {name}", text) { Reason = ReaderReasons.FailingChecks })];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -26,6 +26,9 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     /// <summary>Null if the reader is healthy.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>Those of its first fault. A rejected revision is listed first, and health checks last.</summary>
+    public ReaderReasons Reasons { get; init; }
+
     public string[] Causes { get; init; } = [];
 
     public bool IsStarting { get; init; }
@@ -60,6 +63,7 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     {
         Cursor = cursor,
         Problem = faults.Length == 0 ? null : TextOf(faults),
+        Reasons = faults.Length == 0 ? ReaderReasons.None : faults[0].Reason,
         Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses(names ?? [.. faults.Select(fault => fault.Cause!)]),
     };
 
@@ -77,8 +81,11 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     }
 
     /// <summary>Keeps a receipt from trusting the cursor of a problem. The causes stay the same, so a rollout sees no new fault.</summary>
-    public StateReport AsCatchingUp() =>
-        this with { Problem = Cut(Problem!, MaxProblemLength - ReaderFault.CatchingUp.Length) + ReaderFault.CatchingUp };
+    public StateReport AsCatchingUp()
+    {
+        const string Ending = " It is still catching up.";
+        return this with { Problem = Cut(Problem!, MaxProblemLength - Ending.Length) + Ending, Reasons = Reasons | ReaderReasons.CatchingUp };
+    }
 
     /// <summary>A key that had to be cut or cleaned would name another key, so it is not listed as unused.</summary>
     public static bool CanList(string? key) => key is { Length: > 0 and <= MaxUnusedKeyLength } && !key.Any(char.IsControl);

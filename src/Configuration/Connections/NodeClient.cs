@@ -79,9 +79,14 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
 
     /// <summary>Returns whether the keyspace is to be loaded again, and which optional fields the node wants.</summary>
     public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations, bool WantsDetails)> ReportAsync(
-        string json, CancellationToken stop)
+        string json, ReaderReasons reasons, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
+        if (reasons != ReaderReasons.None)
+        {
+            report.Headers.Add(ReasonNames.Header, ReasonNames.ToHeader(reasons));
+        }
+
         using var response = await SendAsync(":report", "application/json", stop, report).ConfigureAwait(false);
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
         var root = answer.RootElement;

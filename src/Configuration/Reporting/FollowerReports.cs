@@ -107,7 +107,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             }
 
             (var mustReload, var wantsRequests, _takesOperations, _takesDetails) =
-                await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
+                await _client.ReportAsync(ToJson(report), report.Reasons, limit).ConfigureAwait(false);
             IsStaged = wantsRequests || _takesOperations;
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
@@ -132,7 +132,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             _takesOperations = false;
             return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
-        catch (RefusedException e) when (!_isOldNode && e.Message.Contains("a field that does not belong", StringComparison.Ordinal))
+        catch (RefusedException e) when (!_isOldNode && KnownTexts.IsUnknownField(e.Message))
         {
             // A node says this of the fields that it does not know. Version 0.4 lacks only those of requests.
             (_isOldNode, _takesRequests) = (report.Requests.Total == 0 || !_takesRequests, false);

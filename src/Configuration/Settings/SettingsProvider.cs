@@ -83,7 +83,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
                 _plan.Logger.Rejected(state.Revision, _plan.Keyspace, _rejection = first.Text);
             }
 
-            faults[0] = first with { Text = $"{ReaderFault.RejectedRevision}{state.Revision} is not applied. {first.Text}" };
+            faults[0] = first with
+            {
+                Text = $"Revision {state.Revision} is not applied. {first.Text}", Reason = ReaderReasons.RejectedRevision,
+            };
             return new(null, faults[0].Text) { Faults = faults.Concat(FaultsInUse()) };
         }
 

@@ -296,6 +296,10 @@ public sealed record NodeStatus(
     /// <summary>The Raft port in the settings of a hub node. Null from other and from older nodes.</summary>
     [Id(153)]
     internal string? RaftEndpoint { get; init; }
+
+    /// <summary>True if a hub node is not ready because the hub knows it at another address. Null from other and from older nodes.</summary>
+    [Id(160)]
+    internal bool? AwaitsMove { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>
@@ -316,7 +320,7 @@ public sealed record ClusterStatus(
 internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id(1)] string Step)
 {
     /// <summary>True for a hub member that cannot start until it is repaired.</summary>
-    public bool AwaitsRepair => Step.StartsWith(StartingSteps.AwaitingRepair(Node), StringComparison.Ordinal);
+    public bool AwaitsRepair => KnownTexts.AwaitsRepair(Step, Node.Value);
 }
 
 /// <summary>Whether a node should be asked at all.</summary>

@@ -97,6 +97,9 @@ public sealed record RegionOverview(
     [property: Id(11)] Problem[] Problems,
     [property: Id(12)] TimeSpan Age)
 {
+    /// <summary>The <see cref="State"/> of a region that does not lag. Programs of all versions compare with it.</summary>
+    internal const string InSync = "in sync";
+
     /// <summary>Each of its nodes that answers, for whoever asked for them (<see cref="IOverviewGrain.LookAtNodes"/>); else null.</summary>
     [Id(13)]
     public NodeStatus[]? Details { get; init; }

@@ -73,6 +73,10 @@ internal sealed record ReaderRecord(
     /// <inheritdoc cref="ReaderReport.Unused"/>
     [Id(22)]
     public UnusedKey[]? Unused { get; init; }
+
+    /// <inheritdoc cref="ReaderReport.Reasons"/>
+    [Id(23)]
+    public ReaderReasons Reasons { get; init; }
 }
 
 /// <summary>The state of a node's table of readers.</summary>

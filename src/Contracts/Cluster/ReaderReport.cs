@@ -59,4 +59,7 @@ internal sealed record ReaderReport(
 
     /// <summary>The keys whose latest change it has applied but has not put to use, the newest first. Null for none.</summary>
     [Id(14)] public UnusedKey[]? Unused { get; init; }
+
+    /// <summary>What its problem means. Older packages, and other programs, send none.</summary>
+    [Id(15)] public ReaderReasons Reasons { get; init; }
 }

@@ -25,5 +25,5 @@ internal sealed record RegionReach(int Ring, long Revision, IReadOnlyList<Region
            select new RegionReach(ring.Key, ring.Min(one => one.Revision.Value), [.. delayed]),
     ];
 
-    private static bool IsDelayed(RegionOverview region) => region.State != "in sync" || (region.Lag > MaxLag && region.LagRevisions > 0);
+    private static bool IsDelayed(RegionOverview region) => region.State != RegionOverview.InSync || (region.Lag > MaxLag && region.LagRevisions > 0);
 }

@@ -56,7 +56,10 @@ internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
             {
                 throw new QuicksilverException(
                     QuicksilverErrorCode.Unavailable,
-                    $"{settings.NodeId} {BackupSource.Busy}. Use another node, or retry 2 minutes after that backup has ended.");
+                    $"{settings.NodeId} {BackupSource.Busy}. Use another node, or retry 2 minutes after that backup has ended.")
+                {
+                    Reasons = ErrorReasons.BusyWithBackup,
+                };
             }
 
             _sessions.TryAdd((isSnapshot, name), (0, time.GetTimestamp()));

@@ -151,6 +151,7 @@ internal sealed class HubRole : INodeRole
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
             Invited = _hub.Agreed.Invited.Select(member => member.Node.Value).ToArray() is [_, ..] invited ? invited : null,
             ConfiguredMembers = _configured, RaftEndpoint = _endpoint,
+            AwaitsMove = status.NotReady is not null && status.NotReady == _hub.Misplacement,
             CannotForward = _router.CheckLeaderLink() is { } leader && TroubleOf(leader) is { } trouble
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
                 : null,

@@ -113,7 +113,7 @@ internal sealed class HubHttp(TimeProvider time)
         }
 
         throw response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden
-            ? new QuicksilverException(QuicksilverErrorCode.AccessDenied, detail)
+            ? new QuicksilverException(QuicksilverErrorCode.AccessDenied, detail) { Reasons = SigningMembers.ReasonsOf(answer) }
             : new IOException(detail);
     }
 }

@@ -145,7 +145,9 @@ internal sealed class MachineRegistry(
             var token = ledger.Machines.Where(row => row.Id.Key == key && row.Machine.Region != Invitation.HubRegion)
                 .Select(row => $"a token of 'qs invite --region {row.Machine.Region} --replace {row.Id.Name}'")
                 .FirstOrDefault("a new token");
-            throw Denied($"The key of this machine is revoked. Delete node.key in its folder 'certificates', and join with {token}");
+            throw CertificateRights.Denied(
+                $"The key of this machine is revoked. Delete node.key in its folder 'certificates', and join with {token}",
+                ErrorReasons.RevokedKey);
         }
 
         if (!isRepeated && ledger.FindRevokedOf(JoinToken.IdOf(request.Secret), invitation) is { } revoked)

@@ -90,7 +90,8 @@ internal sealed partial class CertificateRights(NodeContext node, PeerTransport?
         }
     }
 
-    public static QuicksilverException Denied(string refusal) => new(QuicksilverErrorCode.AccessDenied, $"{refusal}.", WriteOutcome.NotCommitted);
+    public static QuicksilverException Denied(string refusal, ErrorReasons reasons = ErrorReasons.None) =>
+        new(QuicksilverErrorCode.AccessDenied, $"{refusal}.", WriteOutcome.NotCommitted) { Reasons = reasons };
 
     /// <summary>Ends a request that began with all rights. Its repetition is judged.</summary>
     public static QuicksilverException LimitedMeanwhile() =>

@@ -86,8 +86,7 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
 
         if (Best is not { Standing: { } standing } best)
         {
-            string[] signs = ["'qs hub add", "before the hub was restored"];
-            return answers.Find(answer => signs.Any(sign => answer.Readiness.Contains(sign, StringComparison.Ordinal))) is { } own
+            return answers.Find(answer => KnownTexts.IsOutsideHub(answer.Readiness)) is { } own
                 ? $"{Name} is {own.Readiness}."
                 : null;
         }

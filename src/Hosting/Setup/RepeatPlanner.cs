@@ -184,7 +184,7 @@ internal sealed class RepeatPlanner(
             or QuicksilverException { Code: QuicksilverErrorCode.AccessDenied })
         {
             // A refusal that names a whole command knows more than this machine does.
-            var advice = e.Message.Contains("'qs ", StringComparison.Ordinal) ? "" : $" {need.Advice}";
+            var advice = KnownTexts.NamesCommand(e.Message) ? "" : $" {need.Advice}";
             throw new SetupException($"{need.Reason} {e.Message.TrimEnd('.')}.{advice}");
         }
         catch (QuicksilverException e)

@@ -104,7 +104,7 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         HashSet<string> restartCounts = [];
         while (await FindNotReadyAsync(client, files is null ? "http" : "https", http) is { } reason)
         {
-            if (reason.Contains("'qs hub move", StringComparison.Ordinal))
+            if (KnownTexts.AwaitsMove(reason))
             {
                 // The operator confirms a move after this command, when all members run at their new addresses.
                 await output.WriteLineAsync($"{node} runs, but is {reason}");

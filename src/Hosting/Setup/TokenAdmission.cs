@@ -20,7 +20,7 @@ internal sealed class TokenAdmission(JoinToken token, MachineLayout layout, Setu
         {
             return await AskWithAsync(layout.NewestKey);
         }
-        catch (QuicksilverException e) when (e.Message.Contains(AdmissionRequest.RevokedKey, StringComparison.Ordinal))
+        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.RevokedKey))
         {
             File.Delete(layout.NextKey);
             return await AskWithAsync(layout.NextKey);

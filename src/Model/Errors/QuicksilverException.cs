@@ -124,6 +124,7 @@ public class QuicksilverException : Exception
     {
         Code = code;
         Outcome = outcome;
+        Reasons = inner is QuicksilverException cause && cause.Code == code ? cause.Reasons : ErrorReasons.None;
     }
 
     [Id(0)] public QuicksilverErrorCode Code { get; private set; }
@@ -139,6 +140,9 @@ public class QuicksilverException : Exception
 
     /// <summary>The position of the node that answered, if the code is <see cref="QuicksilverErrorCode.NotYet"/>.</summary>
     [Id(4)] public LogPosition? Position { get; init; }
+
+    /// <summary>An exception that wraps another one with the same code keeps its reasons.</summary>
+    [Id(5)] internal ErrorReasons Reasons { get; init; }
 
     /// <summary>True if the same call may succeed later.</summary>
     public bool IsTransient => Code is QuicksilverErrorCode.Unavailable or QuicksilverErrorCode.Overloaded or QuicksilverErrorCode.OutcomeUnknown

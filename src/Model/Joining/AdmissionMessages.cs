@@ -10,9 +10,6 @@ internal sealed record AdmissionRequest(string Secret, string Region, OwnKey Key
     /// <summary>A POST renews the certificate of its connection.</summary>
     public const string RenewalPath = "/join/renewal";
 
-    /// <summary>The words by which a machine knows that it needs a new key. Hubs of version 0.6 have no other sign for that.</summary>
-    public const string RevokedKey = "The key of this machine is revoked";
-
     /// <summary>Null lets the hub choose the name.</summary>
     public string? Name { get; init; }
 

@@ -30,13 +30,24 @@ internal static class SigningMembers
             QuicksilverErrorCode.Unavailable, $"No hub member has signed at its HTTP port. {string.Join(' ', problems)}");
     }
 
-    /// <summary>The reason in the body of a refusal; null if it has none.</summary>
-    public static string? DetailOf(byte[] problem)
+    /// <summary>The message in the body of a refusal; null if it has none.</summary>
+    public static string? DetailOf(byte[] problem) => FieldOf(problem, "detail")?.ToString();
+
+    /// <summary>The reasons in the body of a refusal, also in that of an older member.</summary>
+    public static ErrorReasons ReasonsOf(byte[] problem)
+    {
+        var stated = FieldOf(problem, "reasons") is { ValueKind: JsonValueKind.Array } names
+            ? ReasonNames.Parse<ErrorReasons>(names.EnumerateArray().Select(name => name.ToString()))
+            : ErrorReasons.None;
+        return KnownTexts.ReasonsOfRefusal(stated, DetailOf(problem) ?? "");
+    }
+
+    private static JsonElement? FieldOf(byte[] problem, string name)
     {
         try
         {
-            return JsonElement.Parse(problem) is { ValueKind: JsonValueKind.Object } body && body.TryGetProperty("detail", out var detail)
-                ? detail.ToString()
+            return JsonElement.Parse(problem) is { ValueKind: JsonValueKind.Object } body && body.TryGetProperty(name, out var field)
+                ? field
                 : null;
         }
         catch (JsonException)

@@ -288,8 +288,7 @@ internal sealed record RolloutState
 
     /// <summary>True if a revert ends the hold. In a state of version 0.3, only the reason shows that.</summary>
     [JsonIgnore]
-    public bool IsHeldByGate => Reason is not null && (Rejected is not null
-        || Reason.Contains(" failed in region ", StringComparison.Ordinal) || Reason.StartsWith("it has waited", StringComparison.Ordinal));
+    public bool IsHeldByGate => Reason is not null && (Rejected is not null || KnownTexts.IsHoldOfGate(Reason));
 
     /// <summary>True while a change bakes with which more requests fail than before.</summary>
     [JsonIgnore]

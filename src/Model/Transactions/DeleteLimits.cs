@@ -14,9 +14,6 @@ internal readonly record struct DeleteLimits(int? Keys, int? Percent)
     /// <summary>The word of this guard in rows and messages.</summary>
     public const string Word = "deletes";
 
-    /// <summary>Part of the refusal of any guard if a smaller transaction may pass.</summary>
-    public const string TooMuchWork = "to judge it takes too much work";
-
     /// <summary>A share of the keys is one of at most so many, because they are counted at apply.</summary>
     public const int MaxCountedKeys = 100_000;
 

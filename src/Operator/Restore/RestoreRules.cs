@@ -29,7 +29,7 @@ internal static class RestoreRules
     /// <param name="all">As <c>qs status</c> sees the cluster.</param>
     public static string? FindWait(Inspection all)
     {
-        if (LeaderOf(all.Nodes) is null || all.Unreachable.Any(one => one.Why.StartsWith("has not said", StringComparison.Ordinal)))
+        if (LeaderOf(all.Nodes) is null || all.Unreachable.Any(one => one.IsPartial))
         {
             return "waiting for the hub to report its regions";
         }

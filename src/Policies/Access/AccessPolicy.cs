@@ -22,6 +22,9 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     public const string PrincipalPrefix = AccessRows.PrincipalPrefix;
     public const string RolePrefix = AccessRows.RolePrefix;
 
+    /// <summary>The problem of a key that has no meaning, or none at the hub's feature level.</summary>
+    internal static string UnknownRow => $"Keys of '{Keyspace}' are {PrincipalPrefix}NAME and {RolePrefix}NAME.";
+
     /// <summary>Most grants of a principal, those of its roles included: each write of many keys is compared with them at apply.</summary>
     public const int MaxGrants = 200;
 
@@ -216,7 +219,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
             if (NameOf(mutation.Key) is not { } name)
             {
-                return $"Keys of '{Keyspace}' are {PrincipalPrefix}NAME and {RolePrefix}NAME.";
+                return UnknownRow;
             }
 
             if (!AccessRule.TryParse(mutation.Value, out var rule, out var problem))

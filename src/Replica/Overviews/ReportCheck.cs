@@ -84,6 +84,7 @@ internal static class ReportCheck
     {
         Role = NodeRole.Replica, Region = region, RaftRole = RaftRole.None, Members = [], Upstreams = [], Children = [],
         ConfiguredMembers = null, CertificateKey = null, CannotForward = null, RevokedNodes = null, Setup = null, RaftEndpoint = null,
+        AwaitsMove = null,
         Unreached = null, Invited = null, Revocation = node.Revocation is { } advice ? Clean(advice, MaxTextLength) : null,
         Gateway = Clean(node.Gateway, MaxGatewayLength), State = Clean(node.State, MaxTextLength), Version = Clean(node.Version, MaxStateLength),
         Path = [.. (node.Path ?? []).Where(source => NodeId.TryParse(source.Value, out _)).Take(MaxNames)],

@@ -114,7 +114,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
 
         if (report is { IsStarting: true, IsCrashed: false })
         {
-            return record with { Problem = ReportCheck.Clean(report.Problem, ReaderReport.MaxProblemLength) };
+            return record with { Problem = ReportCheck.Clean(report.Problem, ReaderReport.MaxProblemLength), Reasons = report.Reasons };
         }
 
         if (report is { IsHealthy: true, IsCrashed: false })
@@ -122,7 +122,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             return record with
             {
                 HealthyAge = TimeSpan.Zero, HealthyRevision = record.Revision, UnhealthyAges = [], Problem = "", Causes = null,
-                CauseDurations = null,
+                CauseDurations = null, Reasons = ReaderReasons.None,
             };
         }
 
@@ -135,7 +135,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         return record with
         {
             UnhealthyAges = [.. earlier, TimeSpan.Zero], Problem = ReportCheck.Clean(report.Problem, ReaderReport.MaxProblemLength),
-            Causes = causes, CauseDurations = Array.ConvertAll(causes, DurationOf), NamesCauses = namesCauses,
+            Causes = causes, CauseDurations = Array.ConvertAll(causes, DurationOf), NamesCauses = namesCauses, Reasons = report.Reasons,
         };
     }
 

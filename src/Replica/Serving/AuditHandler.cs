@@ -46,7 +46,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
 
     /// <summary>Version 0.3 gives this answer to every principal, whatever its rights are.</summary>
     private static AuditAnswer Explain(AuditAnswer answer) =>
-        answer.Status == ReadStatus.Denied && answer.Problem?.EndsWith("may not see who changed what", StringComparison.Ordinal) == true
+        answer.Status == ReadStatus.Denied && KnownTexts.IsAuditUnsupported(answer.Problem)
             ? Refuse(ReadStatus.Invalid, answer.Context, $"An upstream has this part of the audit. {AuditRequest.NeedsVersion}")
             : answer;
 

@@ -175,7 +175,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
                 looked = snapshot.ReceivedBytes;
                 if (store.FreeBytes < Spare)
                 {
-                    throw new StorageException(StorageFault.Io, $"The disk of the data directory has {store.FreeBytes >> 20} MiB left, and the snapshot of '{header.Source}' is incomplete. Free disk space.");
+                    throw new StorageException(StorageFault.Io, $"The disk of the data directory has {store.FreeBytes >> 20} MiB left, and the snapshot of '{header.Source}' is incomplete. Free disk space.") { NeedsSpace = true };
                 }
             }
 
@@ -248,7 +248,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         {
             throw new StorageException(
                 StorageFault.Io,
-                $"The disk of the data directory has {store.FreeBytes >> 20} MiB left; a snapshot of '{header.Source}' needs about {(header.EstimatedBytes >> 20) + (Spare >> 20)} MiB. Free disk space, or move Quicksilver:DataDirectory to a larger disk.");
+                $"The disk of the data directory has {store.FreeBytes >> 20} MiB left; a snapshot of '{header.Source}' needs about {(header.EstimatedBytes >> 20) + (Spare >> 20)} MiB. Free disk space, or move Quicksilver:DataDirectory to a larger disk.") { NeedsSpace = true };
         }
     }
 

@@ -326,7 +326,8 @@ public sealed class EntryApplier
         if ((_batch.FeatureLevel >= AccessFeatureLevel ? _access.ProblemOf(command, keyspace) ?? _guards.ProblemOf(command, keyspace, principal, now) : null) is { } problem)
         {
             // By the state, so another try may be judged otherwise: not Invalid, which is final.
-            return CommitOutcome.Denied(problem);
+            var reasons = problem == AccessPolicy.UnknownRow ? ErrorReasons.UnknownAccessRow : ErrorReasons.None;
+            return CommitOutcome.Denied(problem) with { StatedReasons = reasons };
         }
 
         if (((command.Options & CommandOptions.SkipUnchanged) != 0 || keyspace.Settings.SkipUnchanged) && rows == 0 && _access.MayCompare(principal, command, now)

@@ -56,7 +56,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
                 return CommitOutcome.Overloaded(EntryApplier.RetryAfter);
             }
 
-            breach = new(_current, $"{DeleteLimits.TooMuchWork}: change fewer keys at once");
+            breach = new(_current, "to judge it takes too much work: change fewer keys at once");
         }
 
         if (breach is not { } found)
@@ -66,10 +66,21 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
 
         overridden |= found.Kind;
         var refusal = $"The guard '{GuardRule.WordOf(found.Kind)}' of keyspace '{keyspace.Name}' refuses this: {found.Text}";
-        return !insists ? CommitOutcome.Guarded($"{refusal}. If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)")
-            : access.Find(principal, now)?.MayManage(rollouts.Current.RightsOf(keyspace.Name.Value)) == false
-            ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, PrincipalSet.Shown(Encoding.ASCII.GetString(principal)), keyspace.Name))
-            : null;
+        var reasons = (found.Kind == GuardKind.Deletes ? ErrorReasons.DeletesGuard : ErrorReasons.None)
+            | (_left < 0 ? ErrorReasons.TooMuchWork : ErrorReasons.None);
+        if (!insists)
+        {
+            const string Advice = "If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)";
+            return CommitOutcome.Guarded($"{refusal}. {Advice}") with { StatedReasons = reasons | ErrorReasons.Overridable };
+        }
+
+        if (access.Find(principal, now)?.MayManage(rollouts.Current.RightsOf(keyspace.Name.Value)) != false)
+        {
+            return null;
+        }
+
+        var denial = RefusedOverride.Tell(refusal, PrincipalSet.Shown(Encoding.ASCII.GetString(principal)), keyspace.Name);
+        return CommitOutcome.Guarded(denial) with { StatedReasons = reasons | ErrorReasons.OverrideDenied };
     }
 
     /// <summary>Null where a keyspace may be deleted; else the outcome.</summary>

@@ -90,7 +90,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     public void DemandRepair(Exception why)
     {
         var cause = why is MemberRemovedException ? "is from before the hub was restored" : "was lost or damaged";
-        report($"{StartingSteps.AwaitingRepair(self.Node)}, because its data {cause}");
+        report($"waiting for 'qs hub repair {self.Node}', because its data {cause}");
         LogAwaitsRepair(why is MemberRemovedException ? "The restored hub counts this node as a member." : why.Message, self.Node);
     }
 

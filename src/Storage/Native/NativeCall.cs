@@ -20,7 +20,7 @@ internal static class NativeCall
                 StorageFault.Io,
                 $"Cannot load the native library of RocksDB on {RuntimeInformation.RuntimeIdentifier}. It must be among the files of the program, and exists only for "
                     + "Linux with glibc 2.34 or musl, macOS and win-x64. Build for one of these systems (docs/limits.md#systems), then restart this node.",
-                e);
+                e) { HasAdvice = true };
         }
     }
 

@@ -97,7 +97,7 @@ internal sealed class InheritedValues(NodeStore store, View old, View next)
         {
             throw new StorageException(
                 StorageFault.Io,
-                $"The disk of the data directory has {store.Disk.FreeBytes >> 20} MiB left, too little to copy the values that this node owns to the new database. Free disk space.");
+                $"The disk of the data directory has {store.Disk.FreeBytes >> 20} MiB left, too little to copy the values that this node owns to the new database. Free disk space.") { NeedsSpace = true };
         }
 
         next.Database.Write(batch);

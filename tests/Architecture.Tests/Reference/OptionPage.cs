@@ -48,7 +48,13 @@ internal static class OptionPage
             .Table(
                 ["`Code`", "`IsTransient`", "cause, and what to do"],
                 Members<QuicksilverErrorCode>().Select(one =>
-                    new[] { $"`{one.Value}`", new QuicksilverException(one.Value, "").IsTransient ? "yes" : "no", one.Summary }));
+                    new[] { $"`{one.Value}`", new QuicksilverException(one.Value, "").IsTransient ? "yes" : "no", one.Summary }))
+            .Add("## Reasons")
+            .Add("Some errors have reasons that are more exact than their code. HTTP lists them in the field `reasons`, and gRPC in the "
+                + "trailer `quicksilver-reasons`. Ignore a reason that you do not know. Nodes before version 0.7 send none.")
+            .Table(
+                ["reason", "meaning"],
+                Enum.GetNames<ErrorReasons>().Skip(1).Select(name => new[] { $"`{name}`", Page.Summary(typeof(ErrorReasons).GetField(name)!) }));
 
     private static IEnumerable<(T Value, string Summary)> Members<T>()
         where T : struct, Enum => Enum.GetValues<T>().Select(value => (value, Page.Summary(typeof(T).GetField($"{value}")!)));

@@ -84,7 +84,8 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
     public int BusyTimes { get; set; }
 
     public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => BusyTimes-- > 0
-        ? ValueTask.FromException<OpenSnapshotAnswer>(new QuicksilverException(QuicksilverErrorCode.Unavailable, $"hub-0 {BackupSource.Busy}."))
+        ? ValueTask.FromException<OpenSnapshotAnswer>(
+            new QuicksilverException(QuicksilverErrorCode.Unavailable, $"hub-0 {BackupSource.Busy}.") { Reasons = ErrorReasons.BusyWithBackup })
         : _state.OpenAsync(request, CancellationToken.None);
 
     public ValueTask<NextBlockAnswer> Next(NextBlockRequest request, CancellationToken cancellation)

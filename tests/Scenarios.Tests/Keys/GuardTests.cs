@@ -80,12 +80,20 @@ public sealed class GuardTests(SharedCluster shared)
         var keyspace = client.Keyspace(Name);
         var e = await Assert.ThrowsAsync<QuicksilverException>(() => keyspace.PutAsync("sdk", "", cancellation: Stop).AsTask());
         Assert.Equal((QuicksilverErrorCode.GuardRefused, WriteOutcome.NotCommitted, false), (e.Code, e.Outcome, e.IsTransient));
+        Assert.Equal(ErrorReasons.Overridable, e.Reasons);
         await keyspace.PutAsync("sdk", "", new() { OverrideGuard = true }, Stop);
 
         using var http = new HttpClient();
         async Task<HttpStatusCode> PutAsync(string query)
         {
             using var response = await http.PutAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort("us")}/v1/{Name}/http{query}"), new ByteArrayContent([]), Stop);
+            if (!response.IsSuccessStatusCode)
+            {
+                var problem = JsonElement.Parse(await response.Content.ReadAsStringAsync(Stop));
+                Assert.Equal("""["Overridable"]""", problem.GetProperty("reasons").GetRawText());
+                Assert.EndsWith("the value of 'http' is empty.", problem.GetProperty("summary").GetString(), StringComparison.Ordinal);
+            }
+
             return response.StatusCode;
         }
 
@@ -94,7 +102,8 @@ public sealed class GuardTests(SharedCluster shared)
         using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{Cluster.HttpPort("us")}");
         var put = new V1.PutRequest { Keyspace = Name, Key = ByteString.CopyFromUtf8("grpc") };
         var grpc = new V1.Quicksilver.QuicksilverClient(channel);
-        Assert.Equal(StatusCode.FailedPrecondition, (await Assert.ThrowsAsync<RpcException>(() => grpc.PutAsync(put, cancellationToken: Stop).ResponseAsync)).StatusCode);
+        var refused = await Assert.ThrowsAsync<RpcException>(() => grpc.PutAsync(put, cancellationToken: Stop).ResponseAsync);
+        Assert.Equal((StatusCode.FailedPrecondition, "Overridable"), (refused.StatusCode, refused.Trailers.GetValue("quicksilver-reasons")));
         put.Options = new() { OverrideGuard = true };
         await grpc.PutAsync(put, cancellationToken: Stop);
     }

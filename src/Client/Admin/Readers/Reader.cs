@@ -1,4 +1,5 @@
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
@@ -33,6 +34,9 @@ internal sealed record Reader(ReaderRecord Last, ReaderRecord? LastHealthy, Time
     /// <inheritdoc cref="ReaderRecord.Causes"/>
     public int[]? Causes { get; private init; }
 
+    /// <inheritdoc cref="ReaderReport.Reasons"/>
+    public ReaderReasons Reasons { get; private init; }
+
     /// <summary>The time since the first report of the newest of its causes.</summary>
     public TimeSpan ProblemAge { get; private init; }
 
@@ -62,7 +66,7 @@ internal sealed record Reader(ReaderRecord Last, ReaderRecord? LastHealthy, Time
         {
             return new(only, only.HealthyAge is null ? null : only, [], only.Problem, HealthOf(only, only.IsShutDown, isUnhealthy: false))
             {
-                First = only,
+                First = only, Reasons = only.Reasons,
             };
         }
 
@@ -88,7 +92,7 @@ internal sealed record Reader(ReaderRecord Last, ReaderRecord? LastHealthy, Time
             : TimeSpan.Zero);
         return reader with
         {
-            Problem = latest.Problem, Causes = latest.Causes,
+            Problem = latest.Problem, Causes = latest.Causes, Reasons = latest.Reasons,
             ProblemAge = (latest.Causes ?? []).Select(AgeOf).Append(reader.UnhealthyFor).Min(),
         };
     }

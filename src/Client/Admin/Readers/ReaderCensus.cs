@@ -19,6 +19,11 @@ internal sealed record ReaderInstance(
     /// <summary>The hashes of what is wrong with it; null unless it has named that.</summary>
     public int[]? Causes { get; init; }
 
+    /// <inheritdoc cref="ReaderReport.Reasons"/>
+    public ReaderReasons StatedReasons { get; init; }
+
+    public bool Has(ReaderReasons reason) => KnownTexts.ReasonsOfReader(StatedReasons, Problem).HasFlag(reason);
+
     public bool Reads(string key) => Prefixes?.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)) != false;
 }
 
@@ -71,7 +76,7 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
                 region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
                 reader.Health, reader.Problem, last.Age, reader.Application)
             {
-                Prefixes = last.Prefixes, Causes = last.NamesCauses ? reader.Causes : null,
+                Prefixes = last.Prefixes, Causes = last.NamesCauses ? reader.Causes : null, StatedReasons = reader.Reasons,
             };
         return new(
             [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],

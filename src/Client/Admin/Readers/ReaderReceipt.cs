@@ -28,7 +28,7 @@ internal sealed record ReaderReceipt(
         }
 
         bool HasIt(ReaderInstance one) => goals.TryGetValue(one.Keyspace, out var goal) && one.Revision >= goal
-            && (MayReject(one, key) || !one.Problem.EndsWith(ReaderFault.CatchingUp, StringComparison.Ordinal));
+            && (MayReject(one, key) || !one.Has(ReaderReasons.CatchingUp));
         var readers = census.Instances.Where(one => one.Health != ReaderHealth.Crashed && (key is null || one.Reads(key))).ToList();
         var reporting = readers.FindAll(one => one.Health != ReaderHealth.Silent);
         return new(
@@ -41,9 +41,9 @@ internal sealed record ReaderReceipt(
 
     /// <summary>A failing health check or another invalid flag does not hold a change back. Invalid settings hold back all keys.</summary>
     private static bool MayReject(ReaderInstance one, string? key) =>
-        one.Problem.Length > 0 && !one.Problem.StartsWith(ReaderFault.FailingChecks, StringComparison.Ordinal)
-        && (key is null || one.Causes is null || one.Problem.StartsWith(ReaderFault.RejectedRevision, StringComparison.Ordinal)
-            || one.Problem.Contains($"key '{key}'", StringComparison.Ordinal)
+        one.Problem.Length > 0 && !one.Has(ReaderReasons.FailingChecks)
+        && (key is null || one.Causes is null || one.Has(ReaderReasons.RejectedRevision)
+            || KnownTexts.NamesKey(one.Problem, key)
             || one.Causes.Contains(ProblemCauses.Of(StateReport.BoundCauses([$"key {key}"]))[0]));
 
     public string Summary(KeyspaceName keyspace) =>
