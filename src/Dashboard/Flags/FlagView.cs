@@ -19,6 +19,12 @@ internal sealed record FlagView(
 
     public bool IsSegment { get; private init; }
 
+    /// <inheritdoc cref="FlagDescription.IsForSome"/>
+    public bool IsForSome { get; private init; }
+
+    /// <inheritdoc cref="FlagDescription.IsForAll"/>
+    public bool IsForAll { get; private init; }
+
     /// <summary>False for a value that was not meant as a flag, and for broken JSON.</summary>
     public static bool IsFlag(Flag flag) => flag.Document is { } document && ForeignObject.FindFault(flag.Name, document) is null;
 
@@ -35,7 +41,10 @@ internal sealed record FlagView(
             flag.Warnings,
             form?.Description is { Length: > MaxDescriptionLength } whole ? $"{whole[..MaxDescriptionLength]} …" : form?.Description,
             isValid ? [.. words.Later.Prepend(words.Now).Append(words.Variants).OfType<string>()] : [],
-            flag.IsSegment ? null : form?.Audience.Percent) { IsDefinition = IsFlag(flag), IsSegment = flag.IsSegment };
+            flag.IsSegment ? null : form?.Audience.Percent)
+        {
+            IsDefinition = IsFlag(flag), IsSegment = flag.IsSegment, IsForSome = words.IsForSome, IsForAll = words.IsForAll,
+        };
     }
 }
 

@@ -16,6 +16,12 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     /// <summary>Later times stand for "never", and a recurrence could overflow there.</summary>
     private const int LastYear = 9_000;
 
+    /// <summary>True if the flag is on for at least some callers now.</summary>
+    public bool IsForSome { get; private init; }
+
+    /// <summary>True if it is on for all callers now, and no variant can switch it off.</summary>
+    public bool IsForAll { get; private init; }
+
     /// <summary>All sentences.</summary>
     public string Text => string.Join(' ', Later.Prepend(Now).Append(Variants).OfType<string>());
 
@@ -46,7 +52,10 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
         if (flag.IsEnabled)
         {
             var isOverridden = rules.Definition.Variants.Any(variant => variant.StatusOverride != StatusOverride.None);
-            return new("on", Sentence(who, isOverridden ? ", unless a variant decides otherwise" : ""), later, variants);
+            return new("on", Sentence(who, isOverridden ? ", unless a variant decides otherwise" : ""), later, variants)
+            {
+                IsForSome = who != FlagWords.Nobody, IsForAll = who == FlagWords.Everybody && !isOverridden,
+            };
         }
 
         var isPlain = who == FlagWords.Everybody && later.Length == 0;

@@ -172,7 +172,11 @@ export const me = signal<Me | null | undefined>(undefined);
 
 /** An answer that is an error, or none at all (status 0). */
 export class Problem extends Error {
-    constructor(readonly status: number, readonly title: string, detail: string, readonly outcome: string | null = null) {
+    /** @param reasons As in docs/reference/errors.md. The server finds them also for the answer of an older node. */
+    constructor(
+        readonly status: number, readonly title: string, detail: string, readonly outcome: string | null = null,
+        readonly reasons: readonly string[] = [],
+    ) {
         super(detail);
     }
 }
@@ -280,8 +284,9 @@ export const isForeign = (problem: Problem): boolean => problem.title === 'Forei
 
 async function problemOf(response: Response): Promise<Problem> {
     try {
-        const told = await response.json() as { title?: string; detail?: string; outcome?: string };
-        return new Problem(response.status, told.title ?? '', told.detail ?? told.title ?? `The answer was ${response.status}.`, told.outcome ?? null);
+        const told = await response.json() as { title?: string; detail?: string; summary?: string; outcome?: string; reasons?: string[] };
+        const message = told.summary ?? told.detail ?? told.title ?? `The answer was ${response.status}.`;
+        return new Problem(response.status, told.title ?? '', message, told.outcome ?? null, told.reasons);
     } catch {
         return new Problem(response.status, '', `The answer was ${response.status} ${response.statusText}.`);
     }

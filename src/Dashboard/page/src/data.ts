@@ -136,9 +136,7 @@ export async function write(keyspace: string, key: KeyId, value: Uint8Array | nu
     } catch (error) {
         // A node cannot know whether an operation id was sent before, so it calls a refusal uncertain. The page knows.
         if (error instanceof Problem && error.status >= 400 && error.status < 500 && !attempt.mayHaveHappened) {
-            throw isGuarded(error)
-                ? new Guarded(error.status, error.title, error.message.split(overrideAdvice)[0]!, 'NotCommitted')
-                : new Problem(error.status, error.title, error.message, 'NotCommitted');
+            throw new Problem(error.status, error.title, error.message, 'NotCommitted', error.reasons);
         }
 
         attempt.mayHaveHappened = true;
@@ -176,14 +174,8 @@ export const deleteKeyspace = (name: string): Promise<Response> => ask(`v1/${nam
 
 export const isConflict = (problem: Problem): boolean => problem.status === 412;
 
-export const overrideAdvice = ' If it is meant, repeat it with --override-guard';
-
-/** Its message is without the advice for the command line. */
-class Guarded extends Problem {}
-
-/** Refused as a probable mistake, which the user can override. A write to a staged keyspace has the same title, but not the advice. */
-export const isGuarded = (problem: Problem): boolean =>
-    problem instanceof Guarded || (problem.title === 'GuardRefused' && problem.message.includes(overrideAdvice));
+/** Refused as a probable mistake, which the user can override. A write to a staged keyspace has the same title, but not the reason. */
+export const isGuarded = (problem: Problem): boolean => problem.reasons.includes('Overridable');
 
 /** Whether the change may have happened all the same. */
 export const isUncertain = (problem: Problem): boolean => problem.status === 0 || problem.outcome === 'Unknown';

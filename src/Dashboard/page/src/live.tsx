@@ -109,10 +109,9 @@ export function useStandings(keyspace: OpenKeyspace, id: KeyId, revision: number
 
 /** Who has a flag, in a word or two, with the class that colours it. */
 function stateOf(view: View | null): [string, string] {
-    const now = view?.sentences[0] ?? '';
     return view === null ? ['No flag', 'absent'] : view.problem !== null ? ['Invalid', 'invalid']
-        : view.isSegment ? ['Segment', 'absent'] : now.startsWith('Off') ? ['Off', 'off']
-        : now === 'On for everybody.' ? ['On', 'on']
+        : view.isSegment ? ['Segment', 'absent'] : !view.isForSome ? ['Off', 'off']
+        : view.isForAll ? ['On', 'on']
         : [view.percent !== null && view.percent > 0 && view.percent < 100 ? `On, ${view.percent} %` : 'On for some', 'on'];
 }
 

@@ -1,7 +1,7 @@
 // A write from a dialog, which can be repeated after an unknown outcome, or against a guard.
 import { useRef, useState } from 'preact/hooks';
 import { Problem } from '../api';
-import { type Attempt, isConflict, isGuarded, newAttempt, overrideAdvice } from '../data';
+import { type Attempt, isConflict, isGuarded, newAttempt } from '../data';
 
 /** @param conflict What to say if somebody else was faster. */
 export function useGuardedWrite(conflict: string) {
@@ -22,7 +22,7 @@ export function useGuardedWrite(conflict: string) {
                 onConflict();
             }
 
-            throw new Problem(error.status, error.title, isConflict(error) ? conflict : error.message.split(overrideAdvice)[0] ?? '');
+            throw new Problem(error.status, error.title, isConflict(error) ? conflict : error.message);
         }
     };
     const reset = () => {

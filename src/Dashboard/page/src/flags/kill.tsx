@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { me, post, Problem } from '../api';
 import { bytesOf, type KeyId, toText } from '../bytes';
-import { isGuarded, overrideAdvice } from '../data';
+import { isGuarded } from '../data';
 import { shellWord } from '../format';
 import { GitNotice, type Metadata } from '../keys/git';
 import { mayEdit, type OpenKeyspace } from '../keyspace';
@@ -41,7 +41,7 @@ export function KillButton({ keyspace, id, metadata, standings, done }: KillProp
         } catch (error) {
             if (error instanceof Problem && isGuarded(error)) {
                 setStep('guarded');
-                throw new Problem(error.status, error.title, error.message.split(overrideAdvice)[0]!);
+                throw new Problem(error.status, error.title, error.message);
             }
 
             throw error;

@@ -23,6 +23,8 @@ export interface View {
 
     /** Who has it now, and when that changes. */
     sentences: string[];
+    isForSome: boolean;
+    isForAll: boolean;
     percent: number | null;
 }
 
