@@ -104,7 +104,8 @@ public sealed class DevelopmentPortsTests : IDisposable
 
         // Any other hub member changes its Raft port only when an operator confirms it.
         await using var member = await StartAsync(moved.Nodes[0] with { IsOfDevelopment = false });
-        await Eventually.TrueAsync(() => member.NotReady?.Contains("qs hub move", StringComparison.Ordinal) == true, "the advice", Stop);
+        await Eventually.TrueAsync(() => member.Status.AwaitsMove == true, "the advice", Stop);
+        Assert.Matches(ReleasedTexts.AwaitsMove, member.NotReady);
     }
 
     public void Dispose()

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
@@ -78,7 +79,7 @@ public sealed class RegionRelaysTests
         await RestartAsync("eu-1", () => Directory.Delete(cluster.SettingsOf("eu-1").DataDirectory, recursive: true));
         await UntilAsync("eu-1", status => status.Chain == cluster["hub"].Status.Chain, "with the data of the hub");
 
-        static bool HasDiverged(NodeStatus status) => status.State.StartsWith("stopped (Diverged)", StringComparison.Ordinal);
+        static bool HasDiverged(NodeStatus status) => Regex.IsMatch(status.State, $@"{ReleasedTexts.Stopped} \(Diverged\)");
 
         Task UntilAsync(string node, Func<NodeStatus, bool> test, string what) =>
             Eventually.TrueAsync(() => test(cluster[node].Status), $"{node} {what}", Stop, found: () => cluster[node].Status.State);

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -48,7 +49,7 @@ public sealed class SessionCutOffTests(CuttableCluster cuttable)
                 Assert.Equal(QuicksilverErrorCode.NotYet, (await Assert.ThrowsAsync<QuicksilverException>(() => read)).Code);
             }
 
-            await Eventually.TrueAsync(() => cluster["eu"].Status.State.StartsWith("disconnected", StringComparison.Ordinal), "a region that knows that it is cut off", Stop);
+            await Eventually.TrueAsync(() => Regex.IsMatch(cluster["eu"].Status.State, ReleasedTexts.Disconnected), "a region that knows that it is cut off", Stop);
         }
 
         // What it is asked to say all the same is the old state, and a session without its token gets that, too: planted, and found.
