@@ -84,7 +84,7 @@ public sealed class ContractManifestTests
             }
         }
 
-        Type[] reasons = [typeof(ErrorReasons), typeof(ReaderReasons)];
+        Type[] reasons = [typeof(ErrorReasons), typeof(ReaderReasons), typeof(Problem).Assembly.GetType("Quicksilver.Contracts.ProblemKind")!];
         var enums = Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).Where(type => type.IsEnum).Concat(reasons);
         foreach (var type in enums.OrderBy(type => type.FullName, StringComparer.Ordinal))
         {

@@ -37,6 +37,17 @@ public sealed class HeadlineTests
     }
 
     [Fact]
+    public void A_hold_that_an_older_hub_reports_is_not_a_fault_of_that_hub()
+    {
+        Problem[] problems = [new(HealthLevel.Attention, "Keyspace 'pay' is held, because it was aborted.", null, null, null, null)];
+
+        var overview = ProblemPlaces.WithKnownHolds(new(default, Hub(HealthLevel.Attention) with { Problems = problems }, default, [], problems));
+
+        Assert.Equal(HealthLevel.Ok, ProblemPlaces.LevelOf(overview.Hub!));
+        Says(HealthLevel.Attention, "The rollout of keyspace pay is held.", overview.Hub, [], overview.Problems);
+    }
+
+    [Fact]
     public void The_worst_is_said_first()
     {
         const HealthLevel Ok = HealthLevel.Ok;
