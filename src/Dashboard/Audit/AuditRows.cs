@@ -11,8 +11,11 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, KeyspaceSummaries summaries, DashboardOptions options)
 {
-    /// <summary>Of one answer. They hold the names of about a million keys.</summary>
+    /// <summary>Of one answer, and a power of two. They hold the names of about a million keys.</summary>
     private const int MaxPages = 64;
+
+    /// <summary>After these pages, the complete rows are sent, so that a month of nightly imports does not delay the first row.</summary>
+    private const int QuickPages = 8;
 
     private const int PageSize = 500;
 
@@ -31,6 +34,7 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
         var (matches, limit) = (new List<AuditEntry>(), filter.Limit);
         var shown = new Dictionary<Revision, AuditEntry>();
         var page = new AuditPage([], filter.Before, null);
+        List<ChangeGroup> all = [];
         for (var pages = 0; pages < MaxPages; pages++)
         {
             page = await client.Catalog
@@ -49,13 +53,20 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
             page = reached < from ? new([], null, null) : page;
 
             // Grouping reads all keys so far, so it is repeated only when their number has doubled.
-            if (page.Next is null || (int.IsPow2(pages + 1) && IsFull(matches, limit, reached)))
+            if (page.Next is not null && !int.IsPow2(pages + 1))
             {
+                continue;
+            }
+
+            all = ChangeGroup.Of(matches);
+            var complete = all.TakeWhile(group => page.Next is null || !MayBeginBefore(group, reached)).Count();
+            if (page.Next is null || complete > limit || (complete > 0 && pages + 1 >= QuickPages))
+            {
+                limit = Math.Min(limit, complete);
                 break;
             }
         }
 
-        var all = ChangeGroup.Of(matches);
         var (entries, groups) = (new List<AuditEntry>(), new List<Group>());
         foreach (var group in all.Take(limit))
         {
@@ -71,10 +82,8 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
         return (page with { Entries = entries }, groups);
     }
 
-    /// <summary>True if there are more rows than the page takes, and none of its rows can have a batch before a time.</summary>
-    private static bool IsFull(List<AuditEntry> entries, int limit, DateTimeOffset reached) =>
-        entries.Count > limit && ChangeGroup.Of(entries) is var groups && groups.Count > limit
-        && !groups.Take(limit).Any(one => ChangeGroup.IsBatch(one.Oldest) && one.Oldest.CommittedAt - reached <= ChangeGroup.MaxPause);
+    private static bool MayBeginBefore(ChangeGroup group, DateTimeOffset time) =>
+        ChangeGroup.IsBatch(group.Oldest) && group.Oldest.CommittedAt - time <= ChangeGroup.MaxPause;
 
     /// <summary>Whether the hub made the change for a rollout.</summary>
     private async ValueTask<bool> IsStepAsync(AuditEntry entry)

@@ -101,9 +101,9 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
         {
             var isByWanted = Author.Shown(entry.Principal ?? "").Contains(Author.Shown(By), StringComparison.OrdinalIgnoreCase)
                 || Author.Matches(Encoding.UTF8.GetBytes(entry.Principal ?? ""), Encoding.UTF8.GetBytes(By));
-            var changes = entry.Changes
-                .Where(change => Key == "" || Encoding.UTF8.GetString(change.Key.Span).Contains(Key, StringComparison.OrdinalIgnoreCase))
-                .ToList();
+            var changes = Key == ""
+                ? entry.Changes
+                : [.. entry.Changes.Where(change => Encoding.UTF8.GetString(change.Key.Span).Contains(Key, StringComparison.OrdinalIgnoreCase))];
             return entry.CommittedAt >= Until || !isByWanted || changes is [] ? null : entry with
             {
                 Changes = WithAllChanges ? changes : [.. changes.Take(MaxShownChanges)], ChangeCount = Key == "" ? entry.ChangeCount : changes.Count,

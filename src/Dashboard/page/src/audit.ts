@@ -1,5 +1,5 @@
 // The entries of the audit: which keyspace each belongs to, and its words.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { get, pause, Problem, query } from './api';
 import { base64Of, field, idOf, type KeyId } from './bytes';
 import type { ChangeWords } from './changes';
@@ -112,13 +112,19 @@ export function originOf(made: AuditRow, staged: Rollout[]): Origin {
 
 /** Asks once for each change. The words are null until they come, and for a key that the user may not read. */
 export function useWords(all: Made[]) {
+    const asked = useRef(new WeakSet<Made>());
     const settled = useRef(new WeakSet<Made>());
     const known = useRef(new WeakMap<Change, ChangeWords | null>());
     const [, setTurn] = useState(0);
+
+    // Further rows do not cancel the requests for earlier ones, which would then wait for the last row.
+    const owner = useMemo(() => new AbortController(), [all[0]]);
+    useEffect(() => () => owner.abort(), [owner]);
     useEffect(() => {
-        const owner = new AbortController();
-        const missing = all.flatMap(made => made.changes.slice(0, maxChanges).map(change => ({ made, change, key: keyOf(change) })))
-            .filter(({ made, change, key }) => made.keyspace !== undefined && key?.isPrefix === false && !known.current.has(change));
+        const added = all.filter(made => !asked.current.has(made));
+        added.forEach(made => asked.current.add(made));
+        const missing = added.flatMap(made => made.changes.slice(0, maxChanges).map(change => ({ made, change, key: keyOf(change) })))
+            .filter(({ made, key }) => made.keyspace !== undefined && key?.isPrefix === false);
         const load = async () => {
             for (const [keyspace, left] of Map.groupBy(missing, one => one.made.keyspace)) {
                 while (left.length > 0) {
@@ -134,7 +140,7 @@ export function useWords(all: Made[]) {
         };
         const settle = () => {
             if (!owner.signal.aborted) {
-                all.forEach(made => settled.current.add(made));
+                added.forEach(made => settled.current.add(made));
                 setTurn(turn => turn + 1);
             }
         };
@@ -145,8 +151,7 @@ export function useWords(all: Made[]) {
                 throw error;
             }
         });
-        return () => owner.abort();
-    }, [all[0], all.length]);
+    }, [owner, all.length]);
     return {
         wordsOf: (made: Made) => made.changes.map(change => known.current.get(change) ?? null),
         isAwaited: (made: Made) => !settled.current.has(made),
