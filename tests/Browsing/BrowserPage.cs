@@ -217,9 +217,6 @@ public sealed class BrowserPage
         await _page.ReloadAsync();
     }
 
-    /// <summary>Writes what the page shows now to a file, as PNG.</summary>
-    public Task PictureAsync(string path) => _page.ScreenshotAsync(path);
-
     /// <summary>
     /// Checks the page wide and narrow, light and dark, for overflow and accessibility. Pictures go to the directory <c>QS_SCREENSHOTS</c>.
     /// </summary>
@@ -232,6 +229,7 @@ public sealed class BrowserPage
             await RunAsync("Promise.allSettled(document.getAnimations().map(one => one.finished)).then(() => new Promise(requestAnimationFrame))");
             if (Environment.GetEnvironmentVariable("QS_SCREENSHOTS") is { } directory)
             {
+                Directory.CreateDirectory(directory);
                 await _page.ScreenshotAsync(Path.Combine(directory, $"{name}-{width}-{scheme}.png"), new() { FullPage = true });
             }
 
@@ -264,7 +262,7 @@ public sealed class BrowserPage
     {
         await RunAsync(Axe.Value);
         var barriers = await RunAsync("axe.run().then(found => found.violations.map(one => `${one.help}: ${one.nodes.map(node => node.html).join(' ')}`))");
-        Assert.Empty(barriers.EnumerateArray().Select(barrier => barrier.GetString()));
+        Assert.True(barriers.GetArrayLength() == 0, string.Join('\n', barriers.EnumerateArray()));
     }
 
     public Task CloseAsync() => _page.BrowserContext.CloseAsync();

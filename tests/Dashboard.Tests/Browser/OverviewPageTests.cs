@@ -36,7 +36,7 @@ public sealed class OverviewPageTests(Browser browser, SharedCluster shared)
         var leader = await cluster.LeaderAsync(Stop);
         await QsAsync("keyspace create shop");
         await QsAsync("rollout set shop --ring eu --ring us --quiet 0 --bake 1h --timed");
-        await using var site = await Site.StartAsync([cluster.Gateway(leader)], mayWrite: true);
+        await using var site = await Site.StartAsync([cluster.Gateway(leader)], mayWrite: true, change: options => options.ClusterName = "prod");
         var page = await browser.EnterAsync(site, allowed: 503);
         await page.SeeAsync("Both regions are in sync.");
         await page.CheckLayoutsAsync("overview-healthy");

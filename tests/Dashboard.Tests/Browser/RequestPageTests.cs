@@ -10,7 +10,7 @@ namespace Quicksilver.Dashboard.Tests;
 /// </summary>
 public sealed class RequestPageTests(Browser browser, SharedCluster own) : IClassFixture<SharedCluster>
 {
-    private const string Checkout = "POST /<b>checkout</b>";
+    private const string Checkout = "POST /checkout", Markup = "GET /<b>products</b>";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -23,18 +23,19 @@ public sealed class RequestPageTests(Browser browser, SharedCluster own) : IClas
         using var canary = new PeriodicTimer(TimeSpan.FromSeconds(1));
         using var control = new PeriodicTimer(TimeSpan.FromSeconds(1));
         var reporting = Task.WhenAll(ReportAsync("eu", canary, () => Volatile.Read(ref failing)), ReportAsync("us", control, () => 0));
-        await using var site = await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true, new StagedView(["eu", "us"]));
+        await using var site = await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true, change: options => options.ClusterName = "prod");
         var page = await browser.EnterAsync(site, "/rollouts");
         await page.ClickAsync("shop");
 
-        await own.Cluster.QsAsync("hub", "put", "shop.next", "pay", "on");
-        await Task.WhenAll(page.SeeAsync("as usual"), page.SeeAsync(Checkout));
+        using var put = await site.SendAsync(HttpMethod.Put, "/v1/shop.next/Payment/Url", "https://pay2.example", Site.Change, ("If-None-Match", "*"));
+        put.EnsureSuccessStatusCode();
+        await Task.WhenAll(page.SeeAsync("as usual"), page.SeeAsync(Checkout), page.SeeAsync(Markup));
         Volatile.Write(ref failing, 3);
         await page.SeeAsync("to recover, which has failed clearly more often than before");
         await page.CheckLayoutsAsync("rollout-doubt");
 
         Assert.Equal(4, (await own.Cluster.QsAsync("hub", "rollout", "wait", "shop")).ExitCode);
-        await Task.WhenAll(page.SeeAsync($"{Checkout} failed in shop"), page.SeeAsync("broken"));
+        await Task.WhenAll(page.SeeAsync($"{Checkout} failed in shop"), page.SeeAsync("broken"), page.SeeAsync("by operator"));
         await page.CheckLayoutsAsync("rollout-held");
 
         Volatile.Write(ref failing, 0);
@@ -58,7 +59,7 @@ public sealed class RequestPageTests(Browser browser, SharedCluster own) : IClas
             using var events = new StreamReader(await http.GetStreamAsync(new Uri($"{address}?watch"), Stop));
             var line = await events.ReadLineAsync(Stop);
             line = line is "" ? await events.ReadLineAsync(Stop) : line;
-            var operations = new Dictionary<string, int[]> { [Checkout] = [10, failing(), 0], ["GET /products/{id}"] = [200, 0, 4] };
+            var operations = new Dictionary<string, int[]> { [Checkout] = [10, failing(), 0], [Markup] = [200, 0, 4] };
             var report = new { id = region, name = $"shop@{region}", cursor = (string?)JsonNode.Parse(line!)!["cursor"], healthy = true, operations };
             (await http.PostAsJsonAsync(new Uri($"{address}:report"), report, Stop)).EnsureSuccessStatusCode().Dispose();
         }

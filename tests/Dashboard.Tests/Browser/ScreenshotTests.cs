@@ -3,15 +3,12 @@ using Quicksilver.Testing;
 namespace Quicksilver.Dashboard.Tests;
 
 /// <summary>
-/// Goal: no page shows an error or is wider than its window. Method: a product owner and an operator open every page during a rollout,
-/// wide and narrow. The pictures are kept in the directory <c>QS_SCREENSHOTS</c>.
+/// Goal: no page shows an error, overflows or is inaccessible. Method: a product owner and an operator open every page during a rollout,
+/// wide and narrow, light and dark. The pictures are kept in the directory <c>QS_SCREENSHOTS</c>.
 /// </summary>
 public sealed class ScreenshotTests(Browser browser)
 {
-    private const string Faults = """
-        [...document.querySelectorAll('.notice.failed, .lost')].map(one => one.innerText)
-            .concat(document.documentElement.scrollWidth > innerWidth ? ['it is wider than the window'] : []).join()
-        """;
+    private const string Faults = "[...document.querySelectorAll('.notice.failed, .lost')].map(one => one.innerText).join()";
 
     /// <summary>Name, address, and a text that is there when the page has loaded.</summary>
     private static readonly (string, string, string)[] s_ofAll =
@@ -28,14 +25,13 @@ public sealed class ScreenshotTests(Browser browser)
     [
         ("overview", "/", "Worst lag"), ("hub", "/hub", "Free disk"), ("region", "/regions/eu", "Pause"),
         ("node", "/regions/eu/eu", "Version"), ("compare", "/compare", "Reads all data"), ("rights", "/rights", "Issuers"),
-        ("readers", "/keyspaces/features/readers", "qs readers"),
+        ("readers", "/keyspaces/features/readers", "qs readers"), ("table", "/keyspaces/tenants/keys", "by cert:admin"),
+        ("row", "/keyspaces/tenants/key/shop-007.example", "by cert:admin"),
     ];
 
     [Fact(Explicit = true)]
     public async Task No_page_shows_an_error_or_overflows()
     {
-        using var temporary = new TempDirectory();
-        var directory = Directory.CreateDirectory(Environment.GetEnvironmentVariable("QS_SCREENSHOTS") ?? temporary.Sub("pages")).FullName;
         await using var company = new CompanySite();
         await company.InitializeAsync();
         await company.TrustAsync();
@@ -89,13 +85,8 @@ public sealed class ScreenshotTests(Browser browser)
         {
             await page.SeeAsync(text);
             await page.WaitAsync("!/(Reading|Comparing|Asking.*) …/.test(document.body.innerText)", $"all of {name}");
-            foreach (var (size, width) in new[] { ("narrow", 390), ("wide", 1440) })
-            {
-                await page.ResizeAsync(width, 600);
-                await page.ResizeAsync(width, (await page.RunAsync("document.documentElement.scrollHeight")).GetInt32());
-                await page.PictureAsync(Path.Combine(directory, $"{name}-{size}.png"));
-                faults.AddRange((await page.RunAsync(Faults)).GetString() is { Length: > 0 } fault ? [$"{name}, {size}: {fault}"] : []);
-            }
+            await page.CheckLayoutsAsync(name);
+            faults.AddRange((await page.RunAsync(Faults)).GetString() is { Length: > 0 } fault ? [$"{name}: {fault}"] : []);
         }
     }
 
@@ -105,7 +96,12 @@ public sealed class ScreenshotTests(Browser browser)
         static string Escape(string text) => string.Join(@"\u0020", text.Split());
         static string Flag(string name, bool isOn, string about) =>
             $$"""put features {{name}} {"enabled":{{(isOn ? "true" : "false")}},"description":"{{Escape(about)}}"}""";
+        string[] plans = ["free", "team", "pro"];
+        var rows = Enumerable.Range(1, 600).Select(i => $"shop-{i:000}.example,https://pool-{i % 7}.example,{plans[i % 3]},{i * 37 % 250}");
+        var tenants = company.Cluster.PathOf("tenants.csv");
+        File.WriteAllLines(tenants, rows.Prepend("host,origin,plan,seats"));
         return company.QsAsync(
+            "keyspace create tenants", $"import tenants {tenants} --key-column host",
             Flag("shop/new-checkout", true, "One-page checkout"), Flag("shop/sale", true, "Winter sale prices"),
             Flag("shop/wishlist", true, "Save items for later"), Flag("shop/gift-cards", false, "Pay with a gift card"),
             Flag("web/dark-mode", true, "Dark theme"), Flag("billing/invoices", true, "Invoices as PDF"),
