@@ -61,8 +61,8 @@ public sealed class HeadlineTests
         Says(Bad, "The cluster needs attention.", Hub(Bad), Regions(Ok), Of((ProblemKind)byte.MaxValue));
         Says(Bad, "1 of 3 regions needs attention.", Hub(Ok), Regions(Bad, Ok, Ok));
         Says(HealthLevel.Failed, "2 of 3 regions need attention.", Hub(Bad), Regions(HealthLevel.Failed, Bad, Ok));
-        Says(HealthLevel.Failed, "The hub takes no writes. Regions still serve reads.", Hub(HealthLevel.Failed), Regions(Bad));
-        Says(HealthLevel.Failed, "The hub does not answer: writes fail. Regions still serve reads.", null, Regions(Ok));
+        Says(HealthLevel.Failed, "The hub takes no writes. Reads do not need the hub.", Hub(HealthLevel.Failed), Regions(Bad));
+        Says(HealthLevel.Failed, "The hub does not answer: writes fail. Reads do not need the hub.", null, Regions(Ok));
     }
 
     [Fact]

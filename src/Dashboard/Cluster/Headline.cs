@@ -24,9 +24,9 @@ internal static class Headline
         var level = regions.Select(region => region.Level).Append(overview.Hub?.Level ?? HealthLevel.Failed).Concat(overview.Problems.Select(problem => problem.Severity)).Max();
         return (level, overview.Hub switch
         {
-            null => "The hub does not answer: writes fail. Regions still serve reads.",
-            { Level: HealthLevel.Silent } => "Nothing has been heard of the hub for a while. Regions still serve reads.",
-            { Level: HealthLevel.Failed } => "The hub takes no writes. Regions still serve reads.",
+            null => "The hub does not answer: writes fail. Reads do not need the hub.",
+            { Level: HealthLevel.Silent } => "Nothing has been heard of the hub for a while. Reads do not need the hub.",
+            { Level: HealthLevel.Failed } => "The hub takes no writes. Reads do not need the hub.",
             _ when overview.Problems is [var only] && ProblemWords.Of(only) is { } words => $"{words.Title}.",
             _ when bad > 0 => bad == regions.Length && bad == 1 ? "The region needs attention." : $"{bad} of {regions.Length} regions need{(bad == 1 ? "s" : "")} attention.",
             _ when level > HealthLevel.Ok => Summarize(overview.Problems),

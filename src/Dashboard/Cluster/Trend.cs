@@ -26,8 +26,9 @@ internal sealed class Trend(TimeProvider time)
         {
             var slot = Slot;
             var isAfterGap = (Find(slot) ?? Find(slot - 1)) is null;
-            var lag = overview.Regions.Max(region => WriteReach.ShownLag(region.Lag, region.LagRevisions));
-            Add(new Sample(slot, overview.Hub?.WritesPerSecond ?? 0, lag?.TotalSeconds));
+            var lag = overview.Regions.Where(region => region.Level != HealthLevel.Silent)
+                .Max(region => WriteReach.ShownLag(region.Lag, region.LagRevisions));
+            Add(new Sample(slot, overview.Hub is { Level: not HealthLevel.Silent } hub ? hub.WritesPerSecond : null, lag?.TotalSeconds));
             return isAfterGap;
         }
     }
