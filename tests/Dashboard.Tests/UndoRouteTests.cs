@@ -68,8 +68,6 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await QsAsync("rollout wait undo-staged");
         Assert.Equal("staged/earlier", await ListAsync(client.Keyspace("undo-staged")));
         await QsAsync("rollout off undo-staged");
-
-        async Task QsAsync(string line) => Assert.Equal(0, (await shared.Cluster.QsAsync("hub", line.Split(' '))).ExitCode);
     }
 
     [Fact]
@@ -93,6 +91,41 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
 
         Task SeeRowsAsync(int rows) => page.WaitAsync($"document.querySelectorAll('.audit tbody tr').length === {rows}", $"{rows} rows");
     }
+
+    [Theory]
+    [InlineData("undo-pending", false)]
+    [InlineData("undo-served", true)]
+    public async Task A_staged_undo_returns_to_the_previous_write_and_asks_first_if_that_was_not_served(string name, bool isServed)
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        await (await CreateAsync(client, name)).PutAsync("price", "old", cancellation: Stop);
+        await QsAsync($"rollout set {name} --ring - --bake 1h --timed --quiet 0");
+        var next = client.Keyspace($"{name}.next");
+        var copied = (await next.GetAsync("price", cancellation: Stop))!.Revision;
+        await QsAsync($"put {name}.next price previous{(isServed ? " --now" : "")}");
+        var bad = await next.PutAsync("price", "bad", cancellation: Stop);
+
+        var page = await browser.EnterAsync(site, $"/audit?keyspace={name}&undo={bad.Revision}", allowed: 409);
+        await page.SeeAsync("bad → previous");
+        if (!isServed)
+        {
+            Assert.Equal(HttpStatusCode.Conflict, await RunAsync(site, name, await PreviewAsync(site, name, bad.Revision)));
+            await page.ClickAsync("Send out 1 earlier value that may not have passed all rings");
+        }
+
+        await new KeyboardUser(page).ConfirmAsync(name, "Undo the change");
+        await page.SeeAsync("Saved the undo of 1 key.");
+        Assert.Equal("previous"u8.ToArray(), (await next.GetAsync("price", ReadOptions.Linearizable, Stop))!.Value.ToArray());
+
+        await page.GoAsync($"/audit?keyspace={name}&undo={bad.Revision}");
+        await page.SeeAsync("Nothing is left to undo.");
+        await page.GoAsync($"/audit?keyspace={name}&undo={copied}");
+        await page.SeeAsync("The hub copied these keys");
+        await page.EndAsync();
+    }
+
+    private async Task QsAsync(string line) => Assert.Equal(0, (await shared.Cluster.QsAsync("hub", line.Split(' '))).ExitCode);
 
     private Task<Site> EnterAsync() => Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite: true);
 

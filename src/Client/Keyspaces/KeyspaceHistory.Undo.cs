@@ -69,15 +69,20 @@ internal sealed partial class KeyspaceHistory
 
     /// <inheritdoc/>
     public ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, CancellationToken cancellation) =>
-        UndoAsync(plan, inParts, static (_, commit) => commit(), cancellation);
+        UndoAsync(plan, inParts, isAsWritten: false, static (_, commit) => commit(), cancellation);
 
-    internal async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, UndoCommit around, CancellationToken cancellation)
+    /// <summary>For a plan whose versions are all of this keyspace, so that the log of a stable copy is not searched for them.</summary>
+    internal ValueTask<UndoResult> UndoAsWrittenAsync(UndoPlan plan, UndoCommit around, CancellationToken cancellation) =>
+        UndoAsync(plan, inParts: true, isAsWritten: true, around, cancellation);
+
+    private async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, bool isAsWritten, UndoCommit around, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(plan);
         var done = new UndoResult(CommitStatus.Unchanged, 0, 0, plan.Seen);
         try
         {
-            await foreach (var part in PrepareAsync(plan, inParts, cancellation).ConfigureAwait(false))
+            var staged = isAsWritten ? null : await FindStagedAsync(cancellation).ConfigureAwait(false);
+            await foreach (var part in PrepareAsync(plan, inParts, staged, cancellation).ConfigureAwait(false))
             {
                 done = await CommitAsync(done, part, plan.OverrideGuard, around, cancellation).ConfigureAwait(false);
                 if (done.Status == CommitStatus.ConditionFailed)
@@ -114,13 +119,12 @@ internal sealed partial class KeyspaceHistory
 
     /// <summary>Reads what is to come back, and cuts it into transactions. Each is asked for when the one before is committed.</summary>
     private async IAsyncEnumerable<List<Prepared>> PrepareAsync(
-        UndoPlan plan, bool inParts, [EnumeratorCancellation] CancellationToken cancellation)
+        UndoPlan plan, bool inParts, StagedPast? staged, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var part = new List<Prepared>();
         var bytes = StepBytes;
         long large = 0;
         var isFirstPart = true;
-        var staged = await FindStagedAsync(cancellation).ConfigureAwait(false);
         foreach (var steps in plan.Steps.Chunk(ReadsAtOnce))
         {
             var reads = steps.Select(step => PrepareAsync(step, staged, cancellation).AsTask());

@@ -75,17 +75,22 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
     }
 
     /// <summary>True if the hub made the first copies at a revision, so that it is not a writer's. False if that is not known.</summary>
-    public async ValueTask<bool> WasFillingAsync(Revision at, CancellationToken cancellation)
+    public async ValueTask<bool> WasFillingAsync(Revision at, CancellationToken cancellation) =>
+        await FindStateAsync(at, cancellation).ConfigureAwait(false) is { Phase: RolloutPhase.Preparing, FormerRings: 0 };
+
+    /// <summary>The state of the rollouts at a revision. Null if the change log or the caller's rights do not show it.</summary>
+    public async ValueTask<RolloutState?> FindStateAsync(Revision at, CancellationToken cancellation)
     {
         try
         {
             var states = client.Keyspace(RolloutNames.Keyspace.Value).History;
             return await states.GetAsync(name + RolloutNames.StateSuffix, at, cancellation).ConfigureAwait(false) is { } row
-                && RolloutState.Read(row.Value.Span) is { Phase: RolloutPhase.Preparing, FormerRings: 0 };
+                ? RolloutState.Read(row.Value.Span)
+                : null;
         }
         catch (QuicksilverException e) when (IsOutOfReach(e) || e.Code == QuicksilverErrorCode.TooOld)
         {
-            return false;
+            return null;
         }
     }
 

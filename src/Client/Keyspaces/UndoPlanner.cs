@@ -36,6 +36,11 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
     /// <summary>Of the deleted prefixes those of which older changes may tell of more keys.</summary>
     private HashSet<Key> _open = [];
 
+    /// <summary>Selects the keys of the plan among those with the prefix.</summary>
+    public Func<Key, bool> Includes { get; init; } = static _ => true;
+
+    public int MaxKeys { get; init; } = Limits.MaxPrefixRows;
+
     private sealed record Touched(Revision At, bool IsThere)
     {
         /// <summary>The revision whose value it had; null where it was not there.</summary>
@@ -183,7 +188,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             {
                 _deleted.Add(key, revision);
             }
-            else if (!_touched.ContainsKey(key))
+            else if (!_touched.ContainsKey(key) && Includes(key))
             {
                 // One that was deleted with its prefix since is not there, whatever it was set to before.
                 Touch(key, _deleted.Find(key) is { } at ? new(at, false) : new(revision, state == RowState.Found));
@@ -194,9 +199,9 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
     private void Touch(Key key, Touched change)
     {
         _touched.Add(key, change);
-        if (_touched.Count > Limits.MaxPrefixRows)
+        if (_touched.Count > MaxKeys)
         {
-            throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"More than {Limits.MaxPrefixRows} keys were changed after revision {to}: too many to undo at once. Undo longer prefixes, one after the other.");
+            throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"More than {MaxKeys} keys were changed after revision {to}: too many to undo at once. Undo longer prefixes, one after the other.");
         }
     }
 
@@ -211,7 +216,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             }
             else if (change is not { IsKnown: true } && _closed.Find(key) is null)
             {
-                if (change is null && _deleted.Find(key) is { } at)
+                if (change is null && _deleted.Find(key) is { } at && Includes(key))
                 {
                     Touch(key, change = new(at, false));
                     _left++;

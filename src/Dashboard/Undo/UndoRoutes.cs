@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Api;
 using Quicksilver.Client;
@@ -21,11 +22,14 @@ internal sealed class UndoRoutes(
     /// <param name="Revision">Any revision of the change.</param>
     /// <param name="Scope"><c>revision</c>, <c>change</c> or <c>series</c>, as in <see cref="ChangeContext"/>.</param>
     private sealed record Request(
-        long Revision, string Scope = "change", bool Overwrites = false, string? Digest = null, bool OverridesGuard = false);
+        long Revision, string Scope = "change", bool Overwrites = false, string? Digest = null, bool OverridesGuard = false,
+        bool AcceptsUnserved = false);
 
     private sealed record ValuesRequest(Target[] Keys, ViewerZone? Zone = null);
 
     private sealed record Target(byte[] Key, long? Version);
+
+    private sealed record Value(ChangeWords Words, bool IsFromGit);
 
     private async Task AnswerAsync(RouteCall call)
     {
@@ -48,8 +52,8 @@ internal sealed class UndoRoutes(
         var query = new PageQuery(client, keyspace.Source, call.Rest, body, call.Context);
         if (call.Rest == "values")
         {
-            var words = await DescribeValuesAsync(client.HistoryOf(keyspace.Source), query).ConfigureAwait(false);
-            await call.WriteAsync(PageQuery.ToJson(new { Words = words })).ConfigureAwait(false);
+            var values = await DescribeValuesAsync(client.HistoryOf(keyspace.Source), query).ConfigureAwait(false);
+            await call.WriteAsync(PageQuery.ToJson(new { Values = values })).ConfigureAwait(false);
             return;
         }
 
@@ -72,7 +76,7 @@ internal sealed class UndoRoutes(
             "series" => found.Series,
             _ => throw new BadRequestException("'scope' must be revision, change or series."),
         };
-        var undo = await ChangeUndo.PlanAsync(history, keyspace, change, found.All, request.Overwrites, stop).ConfigureAwait(false);
+        var undo = await ChangeUndo.PlanAsync(client, keyspace, change, found.All, request.Overwrites, stop).ConfigureAwait(false);
         var digest = undo.Digest($"{client.Session?.Position.History}");
         if (call.Rest == "preview")
         {
@@ -88,6 +92,12 @@ internal sealed class UndoRoutes(
             throw UndoRun.Outdated();
         }
 
+        if (undo.Unserved.Count > 0 && !request.AcceptsUnserved)
+        {
+            throw new BadRequestException(
+                "Nothing was undone. Confirm that values which may not have passed all rings are sent out again.", StatusCodes.Status409Conflict);
+        }
+
         await new UndoRun(call.Context.Response, client, history, what)
             .RunAsync(undo.Plan with { OverrideGuard = request.OverridesGuard }, stop).ConfigureAwait(false);
     }
@@ -99,6 +109,7 @@ internal sealed class UndoRoutes(
         Scopes = new { Revision = Describe([found.Entry]), Change = Describe(found.Change), Series = Describe(found.Series) },
         Steps = undo.Plan.Steps.Select(step => new { Key = step.Key.Memory, Version = step.Version?.Value }),
         Contested = undo.Contested.Select(one => new { Key = one.Key.Memory, By = one.Value?.Principal }),
+        Unserved = undo.Unserved.Select(key => key.Memory),
         Lost = undo.Plan.Lost.Select(key => key.Memory),
         LostPrefixes = undo.Plan.LostPrefixes.Select(key => key.Memory),
     };
@@ -124,7 +135,7 @@ internal sealed class UndoRoutes(
         }
     }
 
-    private async Task<List<ChangeWords>> DescribeValuesAsync(KeyspaceHistory history, PageQuery query)
+    private async Task<List<Value>> DescribeValuesAsync(KeyspaceHistory history, PageQuery query)
     {
         var (keys, viewer) = query.Read<ValuesRequest>();
         if (keys.Length > MaxValues || keys.Any(one => one is not { Key.Length: > 0, Version: null or > 0 }))
@@ -132,23 +143,23 @@ internal sealed class UndoRoutes(
             throw new BadRequestException($"Name at most {MaxValues} keys, each with its version of the preview.");
         }
 
-        var (now, zone, words) = (time.GetUtcNow(), ViewerZone.Find(viewer), new List<ChangeWords>());
-        var staged = await history.FindStagedAsync(query.Cancellation).ConfigureAwait(false);
-        async Task<ChangeWords> DescribeAsync(Target target)
+        var (now, zone, values) = (time.GetUtcNow(), ViewerZone.Find(viewer), new List<Value>());
+        async Task<Value> DescribeAsync(Target target)
         {
             var step = new UndoStep(Key.From(target.Key), default, true, target.Version is { } version ? new Revision(version) : null);
-            var after = await history.ReadTargetAsync(step, staged, query.Cancellation).ConfigureAwait(false);
+            var after = await history.ReadTargetAsync(step, null, query.Cancellation).ConfigureAwait(false);
             var before = await query.Keyspace.GetAsync(step.Key, PageQuery.SmallValues, query.Cancellation).ConfigureAwait(false);
 
             // The undo does not bring back a value whose time to live is over.
-            return ChangeWords.Of(new(step.Key, before, after?.ExpiresAt <= now ? null : after), now, zone);
+            var words = ChangeWords.Of(new(step.Key, before, after?.ExpiresAt <= now ? null : after), now, zone);
+            return new(words, new[] { before, after }.Any(entry => entry is not null && ApplyMark.Read(entry.Metadata.Span) is not null));
         }
 
         foreach (var part in keys.Chunk(ReadsAtOnce))
         {
-            words.AddRange(await Task.WhenAll(part.Select(DescribeAsync)).ConfigureAwait(false));
+            values.AddRange(await Task.WhenAll(part.Select(DescribeAsync)).ConfigureAwait(false));
         }
 
-        return words;
+        return values;
     }
 }

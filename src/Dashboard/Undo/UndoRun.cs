@@ -20,7 +20,7 @@ internal sealed class UndoRun(HttpResponse response, LoggedClient client, Keyspa
     {
         try
         {
-            var result = await history.UndoAsync(plan, inParts: true, CommitAsync, cancellation).ConfigureAwait(false);
+            var result = await history.UndoAsWrittenAsync(plan, CommitAsync, cancellation).ConfigureAwait(false);
             if (result.Changed is not { } key)
             {
                 await ReportAsync("done").ConfigureAwait(false);

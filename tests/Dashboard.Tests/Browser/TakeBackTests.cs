@@ -58,7 +58,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await page.GoAsync("/audit?keyspace=rows");
         await Task.WhenAll(page.SeeAsync("2,001 keys"), page.SeeAsync("1,200 keys"));
         await keyboard.ActivateAsync($"Undo the change of revision {last}");
-        await Task.WhenAll(page.SeeAsync("2,001 writes by cert:admin"), page.SeeAsync($"{Markup} → good"));
+        await Task.WhenAll(page.SeeAsync("2,001 writes by cert:admin"), page.SeeAsync($"was {Markup}"));
 
         Assert.Equal(200, await PostAsync(page, "v1/rows", new { mutations = new[] { new { put = "row/1900", value = "mine" } } }));
         await keyboard.ConfirmAsync("rows", "Undo the change");

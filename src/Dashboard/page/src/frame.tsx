@@ -68,7 +68,7 @@ export function Notices({ of, withRollout = true }: { of: OpenKeyspace; withRoll
                 <p>
                     <a href={to.rollout(of.name)}>See the rollout</a>{' '}
                     {rollout.isHeld
-                        ? <Badge tone="attention">Held: changes do not reach readers</Badge>
+                        ? <Badge tone="attention">Held: readers get no changes</Badge>
                         : <><Badge tone="active">Changes go ring by ring</Badge> <Shown of={sentenceOf(rollout)} /></>}
                 </p>
             )}

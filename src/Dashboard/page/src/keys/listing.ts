@@ -96,6 +96,9 @@ export function useListing(question: Question) {
         owner.current?.abort();
         const { signal } = owner.current = new AbortController();
         setOutcome(null);
+
+        // The user may follow a row before the page is complete, and must find that row again on return.
+        setPages(endPage);
         setShown(old => old && { ...old, isExtended: firstPage > 0 });
         try {
             for (let page = firstPage; page < endPage && known.next !== null; page++) {
@@ -105,7 +108,6 @@ export function useListing(question: Question) {
                 }
             }
 
-            setPages(endPage);
             setOutcome({ name, problem: null });
         } catch (error) {
             if (!signal.aborted) {

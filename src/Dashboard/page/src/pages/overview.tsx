@@ -74,7 +74,9 @@ function Figures({ known }: { known: Overview }) {
     const hub = isPast.value || known.hub?.level === 'silent' ? null : known.hub;
     const regions = isPast.value ? null : known.regions;
     const healthy = regions?.filter(region => region.level === 'ok').length ?? 0;
-    const reads = regions?.filter(region => region.level !== 'silent').reduce((sum, region) => sum + region.readsPerSecond, 0);
+    const heard = regions?.filter(region => region.level !== 'silent') ?? [];
+    const reads = heard.reduce((sum, region) => sum + region.readsPerSecond, 0);
+    const isPartial = heard.length !== regions?.length;
     return (
         <dl class="stats">
             <Stat name="Hub members" tone={hub?.missing.length ? 'attention' : 'plain'}>
@@ -87,7 +89,9 @@ function Figures({ known }: { known: Overview }) {
                 {hub?.leader ? count(hub.heldRollouts) : unknown}
             </Stat>
             <Stat name="Writes">{hub ? <>{rate(hub.writesPerSecond)}<small>/s</small></> : unknown}</Stat>
-            <Stat name="Region reads">{reads === undefined ? unknown : <>{rate(reads)}<small>/s</small></>}</Stat>
+            <Stat name="Region reads">
+                {isPartial && heard.length === 0 ? unknown : <>{isPartial && '≥ '}{rate(reads)}<small>/s</small></>}
+            </Stat>
             <Stat name="Revision">{hub ? count(hub.revision) : unknown}</Stat>
         </dl>
     );

@@ -4,7 +4,7 @@ import { useLoaded } from '../load';
 import { Badge, Stat } from '../look';
 import { Behind, Failure, Old } from '../parts';
 import { to } from '../router';
-import { isPast, overview, silence } from '../state';
+import { isOutdated, isPast, overview, silence } from '../state';
 import { furtherFaultOf } from '../topology/states';
 import { isOfNodes, Troubles } from '../troubles';
 import { NodeTable } from './nodes';
@@ -28,7 +28,7 @@ export function RegionPage({ region }: { region: string }) {
             <Troubles of={known?.problems.filter(trouble => isOfNodes(trouble) && trouble.region === region) ?? []} />
             {summary && (
                 <dl class="stats">
-                    <Stat name="Behind the hub"><Behind revisions={summary.lagRevisions} seconds={summary.lag} /></Stat>
+                    <Stat name="Reported lag"><Behind revisions={summary.lagRevisions} seconds={summary.lag} /></Stat>
                     <Stat name={summary.level === 'silent' ? 'Last reported revision' : 'Revision'}>{summary.nodes === 0 ? 'not known' : count(summary.revision)}</Stat>
                     <Stat name="Reads">{summary.level === 'silent' ? 'not known' : `${rate(summary.readsPerSecond)}/s`}</Stat>
                     <Stat name="Pulls from">{summary.upstream === null ? 'not known' : <a href={summary.upstream === known?.hub?.region ? '#/hub' : to.region(summary.upstream)}>{summary.upstream}</a>}</Stat>
@@ -43,6 +43,8 @@ export function RegionPage({ region }: { region: string }) {
             <section class="card">
                 <h2>Nodes</h2>
                 {value === null ? <p class="none">{problem === null && `Asking ${region} …`}</p> : <NodeTable region={region} nodes={value} at={at} />}
+                {summary?.level === 'silent' && value !== null && !isOutdated(value.age, at)
+                    && <small>The hub gets no report from this region. These nodes have answered the dashboard directly.</small>}
                 {path.size > 0 && <small>Changes arrive through {[...path].join(', ')}.</small>}
             </section>
             <Failure problem={problem}>{value !== null && ` Shown is what was heard ${duration((Date.now() - at) / 1000)} ago.`}</Failure>

@@ -28,11 +28,14 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
     // An override counts only for the plan that the guard has refused.
     const [guarded, setGuarded] = useState('');
     const overridesGuard = preview?.digest === guarded;
+    const [accepted, setAccepted] = useState('');
+    const acceptsUnserved = preview?.digest === accepted;
+    const unserved = preview?.unserved.length ?? 0;
     const act = async (seen: Preview) => {
         const tell = (progress: Progress) =>
             report({ ...progress, target, all: seen.steps.length, left: leftOf(seen, overwrites), isStaged: seen.isStaged });
         try {
-            void followUndo(await startUndo(target, { overwrites, digest: seen.digest, overridesGuard }), tell);
+            void followUndo(await startUndo(target, { overwrites, digest: seen.digest, overridesGuard, acceptsUnserved }), tell);
         } catch (error) {
             const refusal = asProblem(error);
 
@@ -52,7 +55,8 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
     return (
         <Confirm key={refusals.length} title={`Undo a change of ${of.keyspace}`} word={of.keyspace} close={close}
             action={overridesGuard ? 'Override the guard and undo' : 'Undo the change'}
-            isReady={preview !== null && preview.steps.length > 0} act={() => act(preview!)}>
+            isReady={preview !== null && preview.steps.length > 0 && (unserved === 0 || acceptsUnserved)}
+            act={() => act(preview!)}>
             <div class="sheet">
                 <Failure problem={refusals.at(-1)} />
                 {known !== null && <Extent of={known} scope={scope} choose={setScope} />}
@@ -60,6 +64,13 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
                     <label class="check">
                         <input type="checkbox" checked={overwrites} onChange={event => setOverwrites(event.currentTarget.checked)} />
                         Also undo {many(known.contested.length, 'key')} that other writes have changed
+                    </label>
+                )}
+                {unserved > 0 && (
+                    <label class="check late">
+                        <input type="checkbox" checked={acceptsUnserved}
+                            onChange={event => setAccepted(event.currentTarget.checked ? preview!.digest : '')} />
+                        Send out {many(unserved, 'earlier value')} that may not have passed all rings
                     </label>
                 )}
                 <Failure problem={problem} />
@@ -96,7 +107,7 @@ function Extent({ of, scope, choose }: { of: Preview; scope: Scope; choose: (sco
                 && <p class="soft">The log has no names for these writes, so another writer's keys of the same moment may be among them.</p>}
             {of.mayBeCut && <p class="late">The change log begins shortly before this change, so its first writes may be missing.</p>}
             {!of.hasAllKeys && <p class="late">Only the keys that you may edit are listed and undone.</p>}
-            {of.isStaged && <p class="soft">Keys go back to values that the stable copy has served. The undo passes the rings.</p>}
+            {of.isStaged && <p class="soft">The undo passes the rings like any other change.</p>}
         </>
     );
 }

@@ -2,6 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { Parts } from '../changes';
 import { count, many } from '../format';
+import { GitBadge } from '../keys/git';
 import { useLoaded } from '../load';
 import { Badge, Stat } from '../look';
 import { Author, KeyCell, KeyList } from './list';
@@ -16,15 +17,23 @@ interface Row {
     note?: string;
 }
 
+const unservedNote = 'This earlier state may not have passed all rings: it was still waiting, or a rollout took it back.';
+
 /** The keys that need attention come first. */
-function rowsOf({ steps, contested, lost, lostPrefixes }: Preview): Row[] {
+function rowsOf({ steps, contested, unserved, lost, lostPrefixes }: Preview): Row[] {
     const stepOf = new Map(steps.map(step => [step.key, step]));
     const contestedKeys = new Set(contested.map(one => one.key));
+    const unservedKeys = new Set(unserved);
+
+    // The rarer action comes first, so that a few restored keys do not hide among thousands of deleted ones.
+    const usual = steps.filter(step => !contestedKeys.has(step.key) && !unservedKeys.has(step.key));
+    const byAction = [...Map.groupBy(usual, step => step.version === null).values()].toSorted((one, other) => one.length - other.length);
     return [
-        ...contested.map(other => ({ key: other.key, step: stepOf.get(other.key), other })),
+        ...unserved.filter(key => !contestedKeys.has(key)).map(key => ({ key, step: stepOf.get(key), note: unservedNote })),
+        ...contested.map(other => ({ key: other.key, step: stepOf.get(other.key), other, note: unservedKeys.has(other.key) ? unservedNote : '' })),
         ...lostPrefixes.map(key => ({ key, note: 'Keys with this prefix come back only if they are listed here.' })),
         ...lost.map(key => ({ key, note: 'Its earlier value is no longer retained, or is from before you got your rights.' })),
-        ...steps.filter(step => !contestedKeys.has(step.key)).map(step => ({ key: step.key, step })),
+        ...byAction.flat().map(step => ({ key: step.key, step })),
     ];
 }
 
@@ -52,12 +61,12 @@ export function PreviewKeys({ of, overwrites }: { of: Preview; overwrites: boole
     );
 }
 
-function Action({ step }: Row) {
+function Action({ step, hasExpired }: { step: Step | undefined; hasExpired: boolean }) {
     if (step === undefined) {
         return <Badge tone="attention">stays</Badge>;
     }
 
-    return step.version === null ? <Badge>delete</Badge> : <Badge tone="active">restore</Badge>;
+    return step.version === null || hasExpired ? <Badge>delete</Badge> : <Badge tone="active">restore</Badge>;
 }
 
 function Rows({ keyspace, rows }: { keyspace: string; rows: Row[] }) {
@@ -66,15 +75,16 @@ function Rows({ keyspace, rows }: { keyspace: string; rows: Row[] }) {
     return (
         <>
             {rows.map((row, i) => {
-                const words = row.step && value?.words[steps.indexOf(row.step)];
+                const { words, isFromGit } = (row.step && value?.values[steps.indexOf(row.step)]) ?? {};
                 return (
                     <tr key={i}>
                         <KeyCell of={row.key} />
-                        <td><Action {...row} /></td>
+                        <td><Action step={row.step} hasExpired={words?.verb === 'deleted'} /></td>
                         <td>
                             {row.other && <p>Also changed by <Author of={row.other.by} /></p>}
                             {row.note}
                             {words && <Parts of={words} />}
+                            {isFromGit && <p><GitBadge /> Make the repository match, and run <code>qs apply</code> afterwards.</p>}
                             {row.step && problem && <span class="soft">{problem.message}</span>}
                         </td>
                     </tr>

@@ -39,6 +39,9 @@ export interface Preview {
 
     /** The keys that another write has changed too. */
     contested: { key: string; by: string | null }[];
+
+    /** The keys of a staged keyspace whose earlier state is not known to have passed all rings. */
+    unserved: string[];
     lost: string[];
     lostPrefixes: string[];
 }
@@ -61,10 +64,10 @@ export async function readPreview(target: UndoTarget, overwrites: boolean, stop:
 }
 
 export const readValues = (keyspace: string, keys: Step[], stop: AbortSignal) =>
-    query<{ words: ChangeWords[] }>(`api/undo/${keyspace}/values`, { keys, zone: viewer() }, stop);
+    query<{ values: { words: ChangeWords; isFromGit: boolean }[] }>(`api/undo/${keyspace}/values`, { keys, zone: viewer() }, stop);
 
 /** Returns after the first transaction. */
-export const startUndo = (target: UndoTarget, options: { overwrites: boolean; digest: string; overridesGuard: boolean }) =>
+export const startUndo = (target: UndoTarget, options: { overwrites: boolean; digest: string; overridesGuard: boolean; acceptsUnserved: boolean }) =>
     send('run', target, options, null);
 
 /** Reports each line of the answer. If the answer ends before its last line, the outcome is unknown. */
