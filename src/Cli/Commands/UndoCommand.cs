@@ -58,8 +58,9 @@ internal static class UndoCommand
                     }
 
                     await check.WarnAsync(run, target.Served);
-                    await new UndoPreview(run, target, staged).WriteAsync(plan.Steps);
-                    return await SumUpAsync(run, plan);
+                    var preview = new UndoPreview(run, target, staged);
+                    await preview.WriteAsync(plan.Steps);
+                    return await SumUpAsync(run, plan, preview.Expired);
                 }
 
                 if (parsed.GetValue(unchangedSince) is { } seen && plan.Steps.FirstOrDefault(step => step.ChangedAt.Value > seen) is { } changed)
@@ -104,12 +105,12 @@ internal static class UndoCommand
         }
     }
 
-    private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan)
+    private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan, int expired)
     {
         await WarnAsync(run, plan);
         var put = plan.Steps.Count(step => step.Version is not null);
         await run.Errors.WriteLineAsync(run.ForErrors(
-            plain: UndoSummary.OfPreview(plan),
+            plain: UndoSummary.OfPreview(plan, expired),
             released: plan.Steps.Count == 0
                 ? $"qs: nothing to undo: no key has changed since revision {plan.To}."
                 : $"qs: {put} keys would be set as at revision {plan.To}, {plan.Steps.Count - put} deleted. Nothing was changed: say --yes --if-unchanged-since {plan.Seen} to do it."));

@@ -18,6 +18,9 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
 
     private static readonly ReadOptions s_read = ReadOptions.Session with { WithLargeValues = false };
 
+    /// <summary>How many of the described keys do not come back, because their earlier values have expired.</summary>
+    public int Expired { get; private set; }
+
     public async Task WriteAsync(IReadOnlyList<UndoStep> steps)
     {
         foreach (var part in steps.Take(MaxKeys).Chunk(ReadsAtOnce))
@@ -30,7 +33,8 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
                     var difference = await DescribeAsync(values);
                     if (step.Version is not null && values.After is null)
                     {
-                        difference += run.ForErrors(plain: "\n  (the earlier value has expired, and cannot be restored)", released: "");
+                        Expired++;
+                        difference += run.ForErrors(plain: "\n  (the earlier value has expired, so the key will not exist)", released: "");
                     }
 
                     await run.Errors.WriteLineAsync($"qs: '{NamedFlag.Shown(step.Key.ToString())}' would change:{difference}");

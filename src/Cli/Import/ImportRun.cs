@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.Commands;
@@ -259,7 +258,7 @@ internal sealed class ImportRun
         if (_done++ % Math.Min(_plan.Batch, ProgressRecords) == 0)
         {
             double? share = row.IsPut && _input.CanSeek && _input.Length > 0 ? _input.Position / (double)_input.Length : null;
-            _progress.Show(null, share, () => string.Create(CultureInfo.InvariantCulture, $"{_done:N0} records"));
+            _progress.Show(null, share, () => Wording.English.Count(_done, "record"));
         }
     }
 

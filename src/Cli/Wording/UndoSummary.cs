@@ -8,7 +8,7 @@ namespace Quicksilver.Cli.Wording;
 /// <summary>The last lines of <c>qs undo</c> at a terminal.</summary>
 internal static class UndoSummary
 {
-    public static string OfPreview(UndoPlan plan)
+    public static string OfPreview(UndoPlan plan, int expired = 0)
     {
         if (plan.Steps.Count == 0)
         {
@@ -17,7 +17,7 @@ internal static class UndoSummary
                 : $"qs: There is nothing to undo for this prefix since revision {plan.To}.";
         }
 
-        var deleted = plan.Steps.Count(step => step.Version is null);
+        var deleted = plan.Steps.Count(step => step.Version is null) + expired;
         var others = plan.Steps.Count - deleted;
         var changes = ListNonZero(
             (others, $"roll back {Count(others, "key")} to revision {plan.To}"), (deleted, $"delete {Count(deleted, "key")}"));
@@ -44,9 +44,10 @@ internal static class UndoSummary
         try
         {
             // An undo deletes a key whose earlier value has expired, and its result does not say so.
-            if (await FindAbsentAsync(keyspace, restored, run.Cancellation) is { } absent)
+            if (await FindAbsentAsync(keyspace, restored, run.Cancellation) is [var first, .. var more])
             {
-                return NamedFlag.Shown($"{general} The key '{absent}' does not exist now: its earlier value may have expired.");
+                var absent = $"{Count(more.Length + 1, "of them does", "of them do")} not exist now ('{first}'{(more is [] ? "" : ", ...")})";
+                return NamedFlag.Shown($"{general} {absent}. Values that have expired do not come back.");
             }
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
@@ -62,14 +63,14 @@ internal static class UndoSummary
         return $"{Sentence(changes)} {committed}";
     }
 
-    private static async Task<Key?> FindAbsentAsync(IKeyspace keyspace, Key[] keys, CancellationToken cancellation)
+    private static async Task<Key[]> FindAbsentAsync(IKeyspace keyspace, Key[] keys, CancellationToken cancellation)
     {
         if (keys.Length == 0)
         {
-            return null;
+            return [];
         }
 
         var entries = await keyspace.GetManyAsync(keys, ReadOptions.Session with { WithLargeValues = false }, cancellation);
-        return keys.Where((_, index) => entries[index] is null).Cast<Key?>().FirstOrDefault();
+        return [.. keys.Where((_, index) => entries[index] is null)];
     }
 }

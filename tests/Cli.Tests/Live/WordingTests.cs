@@ -44,10 +44,13 @@ public abstract class WordingTests(LiveNode node, bool isOutputSeen) : KeyspaceS
         var to = (await keyspace.PutAsync("a", "old", new() { TimeToLive = TimeSpan.FromMilliseconds(1) }, Stop)).Revision;
         await Eventually.TrueAsync(async () => await KeysAsync() == "", "an expired key", Stop);
         await PutAsync("a");
-        await ExpectErrorsAsync($"undo KS a --to {to}", 2, "  (the earlier value has expired, and cannot be restored)", "  - *");
+        await ExpectErrorsAsync($"undo KS a --to {to}", 2, "  (the earlier value has expired, so the key will not exist)", "  - *");
+        await ExpectErrorsAsync(
+            $"undo KS a --to {to}", 2, "qs: This would delete 1 key. Nothing was changed.",
+            $"qs: 1 keys would be set as at revision {to}, 0 deleted. Nothing was changed: say --yes --if-unchanged-since * to do it.");
         await ExpectOutputAsync(
             $"undo KS a --to {to} --yes", 0,
-            "Rolled back 1 key in 'KS'. Committed at revision *. The key 'a' does not exist now: its earlier value may have expired.",
+            "Rolled back 1 key in 'KS'. Committed at revision *. 1 of them does not exist now ('a'). Values that have expired do not come back.",
             $"1 keys are as at revision {to}, since revision *");
         Assert.Empty(await KeysAsync());
     }
