@@ -52,8 +52,10 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
             var reached = page.Entries is [.., var oldest] ? oldest.CommittedAt : DateTimeOffset.MaxValue;
             page = reached < from ? new([], null, null) : page;
 
-            // Grouping reads all keys so far, so it is repeated only when their number has doubled.
-            if (page.Next is not null && !int.IsPow2(pages + 1))
+            // Grouping reads all keys so far. So it is repeated only when their number has doubled, and not within the newest import.
+            var isWithinImport = pages + 1 < MaxPages && matches is [var newest, var second, ..] && ChangeGroup.IsBatch(second)
+                && newest.CommittedAt - reached <= ChangeGroup.MaxPause;
+            if (page.Next is not null && (isWithinImport || !int.IsPow2(pages + 1)))
             {
                 continue;
             }

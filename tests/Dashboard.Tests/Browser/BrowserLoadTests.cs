@@ -25,7 +25,7 @@ public sealed class BrowserLoadTests(Browser browser)
 
         // The second time the server and the browser have done what they do once.
         await page.ReloadAsync();
-        await page.WaitAsync("document.querySelectorAll('.regions tbody tr').length >= 50", "regions");
+        await page.WaitAsync("document.querySelectorAll('.regions tbody tr').length >= 20", "regions");
         var first = (await page.RunAsync("performance.now()")).GetDouble();
         Assert.True(first < 2000, $"The first page took {first} ms.");
 

@@ -9,7 +9,7 @@ import { byName, byTrouble, silence } from '../state';
 import { furtherFaultOf } from '../topology/states';
 import { NodeTable } from './nodes';
 
-const pageSize = 50;
+const pageSize = 20;
 
 const kinds: [Level, string][] = [['failed', 'failed'], ['silent', 'silent'], ['attention', 'with warnings'], ['ok', 'healthy']];
 
@@ -87,7 +87,7 @@ export function Regions({ regions, hub }: { regions: RegionSummary[]; hub: strin
                 </tbody>
             </table>
             {found.length === 0 && <p class="none">No region matches.</p>}
-            {found.length > limit && <button type="button" class="quiet" onClick={() => setLimit(limit + 4 * pageSize)}>{count(found.length - limit)} more: show the next {Math.min(found.length - limit, 4 * pageSize)}</button>}
+            {found.length > limit && <button type="button" class="quiet" onClick={() => setLimit(limit + 10 * pageSize)}>{count(found.length - limit)} more: show the next {Math.min(found.length - limit, 10 * pageSize)}</button>}
         </section>
     );
 }

@@ -28,9 +28,8 @@ type Children = Map<string | null, RegionSummary[]>;
 
 /** The branches that pull from the hub. Each region is in exactly one branch of the tree. */
 export function layOut(regions: RegionSummary[]): Branch[] {
-    const sorted = regions.toSorted((one, other) => byName(one.region, other.region));
     const upstreams = new Map(regions.map(region => [region.region, region.upstream]));
-    const children = Map.groupBy(sorted, region => parentOf(region.region, upstreams));
+    const children = Map.groupBy(regions, region => parentOf(region.region, upstreams));
     return branchesBelow(null, children, 0, regions.length);
 }
 

@@ -5,7 +5,7 @@ import { count, duration, many } from '../format';
 import { Badge } from '../look';
 import { LevelMark, Old, shownLag } from '../parts';
 import { to } from '../router';
-import { silence } from '../state';
+import { byName, silence } from '../state';
 import { type Branch, layOut } from './layout';
 import { furtherFaultOf, isCutOff, stateOfHub, stateOfMember } from './states';
 import './topology.css';
@@ -87,6 +87,7 @@ function Region({ region, parent }: { region: RegionSummary; parent: string | nu
 
 function Group({ regions, parent, isCompact }: { regions: RegionSummary[]; parent: string | null; isCompact: boolean }) {
     const { level, faults } = regions[0]!;
+    const names = regions.map(({ region }) => region);
     const lags = regions.flatMap(region => lagOf(region) ?? []);
     const indirect = regions.filter(region => isIndirect(region, parent)).length;
     return (
@@ -100,8 +101,8 @@ function Group({ regions, parent, isCompact }: { regions: RegionSummary[]; paren
                 </span>
             </div>
             {!isCompact
-                ? <div class="names">{regions.map(({ region }) => <a key={region} href={to.region(region)}>{region}</a>)}</div>
-                : <div class="squares" aria-hidden="true">{regions.map(({ region }) => <i key={region} title={region} />)}</div>}
+                ? <div class="names">{names.toSorted(byName).map(region => <a key={region} href={to.region(region)}>{region}</a>)}</div>
+                : <div class="squares" aria-hidden="true">{names.map(region => <i key={region} title={region} />)}</div>}
         </div>
     );
 }
