@@ -59,7 +59,7 @@ public sealed class ProductOwnerTests(CompanySite company, Browser browser)
         await page.ClickAsync("Flags in launch");
         await Task.WhenAll(page.SeeAsync("Deleted, but readers still have it."), page.SeeAsync("Deleted after the hold"));
         await page.ClickAsync("Keyspaces");
-        await page.SeeAsync("staged, held");
+        await page.WaitAsync("document.querySelector('.keyspaces .badge.attention')?.textContent === 'held'", "the badge of the hold");
         Assert.DoesNotContain("launch.", await page.TextAsync(), StringComparison.Ordinal);
         await page.EndAsync();
     }
