@@ -125,6 +125,24 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await page.EndAsync();
     }
 
+    [Fact]
+    public async Task A_kill_switch_that_only_pushed_a_key_of_an_import_outlasts_the_undo_of_that_import()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        await (await CreateAsync(client, "undo-pushed")).PutAsync("sale", "on", cancellation: Stop);
+        await QsAsync("rollout set undo-pushed --ring - --bake 1h --timed --quiet 0");
+        var next = client.Keyspace("undo-pushed.next");
+        var import = await next.CommitAsync([], [Mutation.Put("new", "on"u8.ToArray()), Mutation.Put("sale", "off"u8.ToArray())], cancellation: Stop);
+        await QsAsync("flag off undo-pushed sale --now");
+        Assert.Equal(import.Revision, (await next.GetAsync("sale", ReadOptions.Linearizable, Stop))!.Revision);
+
+        await RunAsync(site, "undo-pushed", await PreviewAsync(site, "undo-pushed", import.Revision));
+
+        Assert.Equal("sale", await ListAsync(next));
+        Assert.Equal("off", (await next.GetAsync("sale", cancellation: Stop))!.Text);
+    }
+
     private async Task QsAsync(string line) => Assert.Equal(0, (await shared.Cluster.QsAsync("hub", line.Split(' '))).ExitCode);
 
     private Task<Site> EnterAsync() => Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite: true);

@@ -12,8 +12,8 @@ namespace Quicksilver.Dashboard;
 /// Sets the keys that one change wrote back to what they were before it, with the planner of <c>qs undo</c>. In a staged keyspace that
 /// is what writers had written. What the stable copy served then would also drop the earlier writes that were still on their way.
 /// </summary>
-/// <param name="Contested">The keys that another write has changed since the change began, with that write if it is known.</param>
-internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, AuditEntry?> Contested)
+/// <param name="Contested">The keys that another write has changed or pushed since the change began, with its author if that is known.</param>
+internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contested)
 {
     /// <summary>The preview lists every key.</summary>
     private const int MaxKeys = 250_000;
@@ -22,6 +22,9 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, AuditEntry?> Co
 
     /// <inheritdoc cref="UnservedValues"/>
     public List<Key> Unserved { get; private init; } = [];
+
+    /// <summary>False if the caller's rights may hide a kill switch from <see cref="Contested"/>.</summary>
+    public bool SeesPushes { get; private init; }
 
     /// <param name="change">The entries to undo, the newest first.</param>
     /// <param name="all">All entries since the first of them.</param>
@@ -63,13 +66,24 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, AuditEntry?> Co
 
         // The plan is newer than the audit. The audit also has the writes between two batches, which a later batch has replaced.
         var contested = steps.Where(step => !revisions.Contains(step.ChangedAt) || others.Find(step.Key) is not null)
-            .ToDictionary(step => step.Key, step => others.Find(step.Key));
+            .ToDictionary(step => step.Key, step => others.Find(step.Key)?.Principal);
+
+        // The push of a change of one key belongs to that change, and its preview hides nothing.
+        var pushed = staged is null || (named.Count == 1 && steps.Count <= 1)
+            ? []
+            : await LaterPushes.FindAsync(client, keyspace.Name, before, cancellation).ConfigureAwait(false);
+        foreach (var step in steps.Where(step => pushed?.ContainsKey(step.Key) == true))
+        {
+            contested.TryAdd(step.Key, pushed![step.Key]);
+        }
+
         var limited = new UndoPlan(
             before, change[0].Revision, steps.FindAll(step => overwrites || !contested.ContainsKey(step.Key)),
             [.. plans.SelectMany(plan => plan.Lost)], [.. plans.SelectMany(plan => plan.LostPrefixes).Where(IsOwn)],
             plans.Select(plan => plan.RetainedFrom).FirstOrDefault());
         return new(limited, contested)
         {
+            SeesPushes = pushed is not null,
             Unserved = staged is null ? [] : await new UnservedValues(client, staged, cancellation).FindAsync(limited).ConfigureAwait(false),
         };
     }

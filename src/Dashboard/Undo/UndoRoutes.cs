@@ -105,10 +105,11 @@ internal sealed class UndoRoutes(
     private static object Describe(KeyspaceSummary keyspace, ChangeContext found, ChangeUndo undo, string digest, bool mayBeCut) => new
     {
         keyspace.Name, keyspace.IsStaged, By = found.Entry.Principal, Digest = digest, MayBeCut = mayBeCut,
+        undo.SeesPushes, IsHeld = KeyspaceSummaries.StateOf(keyspace)?.Phase == RolloutPhase.Held,
         HasAllKeys = UndoRights.EditablePrefixes(keyspace).Exists(prefix => prefix.IsEmpty),
         Scopes = new { Revision = Describe([found.Entry]), Change = Describe(found.Change), Series = Describe(found.Series) },
         Steps = undo.Plan.Steps.Select(step => new { Key = step.Key.Memory, Version = step.Version?.Value }),
-        Contested = undo.Contested.Select(one => new { Key = one.Key.Memory, By = one.Value?.Principal }),
+        Contested = undo.Contested.Select(one => new { Key = one.Key.Memory, By = one.Value }),
         Unserved = undo.Unserved.Select(key => key.Memory),
         Lost = undo.Plan.Lost.Select(key => key.Memory),
         LostPrefixes = undo.Plan.LostPrefixes.Select(key => key.Memory),
