@@ -135,6 +135,12 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
         text: change?.text ?? null,
         hasConflict: isOvertaken && isChanged,
 
+        /** A whole definition cannot be applied to a newer flag: it overwrites that flag. */
+        replacesAll: change?.value != null,
+
+        /** True while the preview lacks the edits of the form, because one of them is not a value yet. */
+        isIncomplete: fields === null,
+
         /** Only what the user has seen the preview of is saved. */
         canSave: isCurrent && isChanged && !busy && mistake === null && !isOvertaken,
 

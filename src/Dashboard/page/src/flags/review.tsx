@@ -61,7 +61,11 @@ export function Review(props: ReviewProps) {
                 )}
             {draft.isOpen && (
                 <div class="buttons left">
-                    {draft.hasConflict ? <button key="rebase" type="button" onClick={draft.rebase}>Keep my changes</button> : (
+                    {draft.hasConflict ? (
+                        <button key="rebase" type="button" onClick={draft.rebase}>
+                            {draft.replacesAll ? 'Overwrite the other change' : 'Keep my changes'}
+                        </button>
+                    ) : (
                         <button key="save" type="button" class="main" disabled={!draft.canSave} onClick={() => draft.save()}>
                             {draft.busy ? 'Saving …' : 'Save'}
                         </button>
@@ -70,7 +74,7 @@ export function Review(props: ReviewProps) {
                 </div>
             )}
             {draft.isOpen && draft.mistake === null && (
-                <details>
+                <details open={draft.hasConflict && draft.replacesAll}>
                     <summary>Difference in the definition</summary>
                     <Difference old={entry?.value ?? null} next={draft.value} />
                 </details>
@@ -91,8 +95,9 @@ function Unsaved({ keyspace, draft }: ReviewProps) {
             {draft.hasConflict && (
                 <p class="notice attention" role="alert">
                     This flag was {preview.saved === null ? 'deleted' : 'changed'} meanwhile, so your change was not saved.
-                    Below it is applied to the
-                    flag as it is now. Check it before you save.
+                    {draft.replacesAll
+                        ? ' Your definition replaces the whole flag, so saving it would remove the other change.'
+                        : ' Below it is applied to the flag as it is now. Check it before you save.'}
                 </p>
             )}
             <div class="sides" role="status">

@@ -65,6 +65,7 @@ function decorate({ text, tokens, errorAt }: Content) {
 
 export class CodeEditor {
     private readonly appearance = new Compartment();
+    private readonly undoable = new Compartment();
     private readonly view: EditorView;
     private shown: Content | null = null;
 
@@ -85,7 +86,7 @@ export class CodeEditor {
                     { key: 'Backspace', run: deleteCharBackwardStrict, shift: deleteCharBackwardStrict },
                     ...standardKeymap, ...historyKeymap,
                 ]),
-                history(), lineNumbers(), EditorView.lineWrapping, theme, this.appearance.of([]),
+                this.undoable.of(history()), lineNumbers(), EditorView.lineWrapping, theme, this.appearance.of([]),
                 EditorView.updateListener.of(({ transactions, state }) => {
                     if (transactions.some(one => one.docChanged && !one.annotation(Transaction.remote))) {
                         change(state.doc.toString());
@@ -98,10 +99,13 @@ export class CodeEditor {
     show(content: Content): void {
         const { doc } = this.view.state;
         if (doc.toString() !== content.text) {
+            // The history starts again. Its steps belong to the former text, and would make a value that never existed of this one.
             this.view.dispatch({
                 changes: { from: 0, to: doc.length, insert: content.text },
-                annotations: [Transaction.remote.of(true), Transaction.addToHistory.of(false)],
+                annotations: Transaction.remote.of(true),
+                effects: this.undoable.reconfigure([]),
             });
+            this.view.dispatch({ effects: this.undoable.reconfigure(history()) });
         } else if (content === this.shown) {
             return;
         }

@@ -12,7 +12,8 @@ export function Definition({ draft, isNeeded, mayWrite }: { draft: Draft; isNeed
     return (
         <details open={isOpen} onToggle={event => setOpen(event.currentTarget.open)}>
             <summary>Definition as JSON</summary>
-            {isOpen && mayWrite && (
+            {isOpen && mayWrite && draft.isIncomplete && <p class="none">Correct the form first.</p>}
+            {isOpen && mayWrite && !draft.isIncomplete && (
                 <CodeField label="Definition" text={text} dialect={looksLikeJson(text) ? 'lenient' : null}
                     change={next => draft.replace(toBase64(toBytes(next)), next)} />
             )}

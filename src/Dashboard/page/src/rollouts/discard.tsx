@@ -6,7 +6,7 @@ import { many } from '../format';
 import { mayRead, type OpenKeyspace } from '../keyspace';
 import { useLoaded } from '../load';
 import { Badge } from '../look';
-import { asProblem, Confirm, Failure } from '../parts';
+import { asProblem, Command, Confirm, Failure } from '../parts';
 import { Author, KeyCell, KeyList } from '../undo/list';
 
 interface Pending {
@@ -41,6 +41,8 @@ export function DiscardDialog({ keyspace, done, close }: { keyspace: OpenKeyspac
             isReady={value !== null} act={() => act(value!)} close={close}>
             <div class="sheet">
                 <Failure problem={refusals.at(-1)} />
+                {refusals.length > 0 && mayRead(keyspace, '')
+                    && <p>This discards all pending keys without a check: <Command line={`qs rollout discard ${name}`} /></p>}
                 <p>These keys go back to the stable copy, and the hold ends. Their histories keep the discarded values.</p>
                 {!mayRead(keyspace, '') && (
                     <p class="late">

@@ -33,7 +33,7 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
     const unserved = preview?.unserved.length ?? 0;
     const act = async (seen: Preview) => {
         const tell = (progress: Progress) =>
-            report({ ...progress, target, all: seen.steps.length, left: leftOf(seen, overwrites), isStaged: seen.isStaged });
+            report({ ...progress, target, all: seen.steps.length, left: leftOf(seen, overwrites), isStaged: seen.isStaged, wasHeld: seen.isHeld });
         try {
             void followUndo(await startUndo(target, { overwrites, digest: seen.digest, overridesGuard, acceptsUnserved }), tell);
         } catch (error) {
@@ -107,6 +107,8 @@ function Extent({ of, scope, choose }: { of: Preview; scope: Scope; choose: (sco
                 && <p class="soft">The log has no names for these writes, so another writer's keys of the same moment may be among them.</p>}
             {of.mayBeCut && <p class="late">The change log begins shortly before this change, so its first writes may be missing.</p>}
             {!of.hasAllKeys && <p class="late">Only the keys that you may edit are listed and undone.</p>}
+            {!of.seesPushes && <p class="late">Your rights do not show kill switches. Check that no key below must stay as it is.</p>}
+            {of.isHeld && <p class="late">The keyspace is held, so readers get nothing until the hold ends.</p>}
             {of.isStaged && <p class="soft">The undo passes the rings like any other change.</p>}
         </>
     );

@@ -13,6 +13,7 @@ export interface Outcome extends Progress {
     /** The keys that the preview showed as not undone. */
     left: number;
     isStaged: boolean;
+    wasHeld: boolean;
 }
 
 function wordsOf({ state, keys, all, left, isStaged }: Outcome): [Tone, string, string] {
@@ -37,6 +38,7 @@ export function UndoOutcome({ of, preview }: { of: Outcome; preview: (target: Un
             <p>
                 {text} <Shown of={of.problem ?? ''} />
                 {of.state === 'done' && of.isStaged && <>Readers get it with <a href={to.rollout(of.target.keyspace)}>the rollout</a>.</>}
+                {of.state === 'done' && of.wasHeld && <b> The keyspace was held: check there whether it must be resumed.</b>}
             </p>
             {(of.state === 'stopped' || of.state === 'unknown')
                 && <button type="button" onClick={() => preview(of.target)}>Preview what is left</button>}

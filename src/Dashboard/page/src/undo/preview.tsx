@@ -32,7 +32,7 @@ function rowsOf({ steps, contested, unserved, lost, lostPrefixes }: Preview): Ro
         ...unserved.filter(key => !contestedKeys.has(key)).map(key => ({ key, step: stepOf.get(key), note: unservedNote })),
         ...contested.map(other => ({ key: other.key, step: stepOf.get(other.key), other, note: unservedKeys.has(other.key) ? unservedNote : '' })),
         ...lostPrefixes.map(key => ({ key, note: 'Keys with this prefix come back only if they are listed here.' })),
-        ...lost.map(key => ({ key, note: 'Its earlier value is no longer retained, or is from before you got your rights.' })),
+        ...lost.map(key => ({ key, note: 'Its earlier value is no longer retained, or is from before you got your rights. An administrator may still see it.' })),
         ...byAction.flat().map(step => ({ key: step.key, step })),
     ];
 }

@@ -26,6 +26,10 @@ export interface Step {
 export interface Preview {
     name: string;
     isStaged: boolean;
+    isHeld: boolean;
+
+    /** False if the user's rights may hide a kill switch from `contested`. */
+    seesPushes: boolean;
     by: string | null;
     digest: string;
 
