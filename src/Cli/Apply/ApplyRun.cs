@@ -1,3 +1,4 @@
+using Quicksilver.Api;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Wording;

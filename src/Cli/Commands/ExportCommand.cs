@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Streams;

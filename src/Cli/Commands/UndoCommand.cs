@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Wording;
@@ -163,7 +164,7 @@ internal static class UndoCommand
 
         var code = await target.FinishAsync(
             result.Revision, [.. plan.Steps.Select(step => new WrittenKey(step.Key, Exists: step.Version is not null))]);
-        await SegmentCheck.WarnOfStoredAsync(run, target.Served, plan.Steps.Select(step => step.Key));
+        await SegmentWarnings.WarnOfStoredAsync(run, target.Served, plan.Steps.Select(step => step.Key));
         return await WarnAsync(run, plan) && code == ExitCodes.Ok ? ExitCodes.Error : code;
     }
 

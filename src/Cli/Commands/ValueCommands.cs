@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Streams;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Api;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Streams;

@@ -33,7 +33,7 @@ internal static class PushCommand
             var code = await PushAsync(run, name, seen);
             if (code == ExitCodes.Ok)
             {
-                await SegmentCheck.WarnOfStoredAsync(run, RolloutNames.Stable(name), wanted);
+                await SegmentWarnings.WarnOfStoredAsync(run, RolloutNames.Stable(name), wanted);
             }
 
             return code;

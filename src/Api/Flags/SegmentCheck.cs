@@ -1,13 +1,11 @@
-using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Flags;
 using Quicksilver.Model;
 
-namespace Quicksilver.Cli.Commands;
+namespace Quicksilver.Api;
 
 /// <summary>
 /// Warns of changes that part a flag from its segments, before or after they are written. It reads nothing for changes of other keys.
-/// It only gives advice, so it fails no command.
 /// </summary>
 internal sealed class SegmentCheck
 {
@@ -25,22 +23,6 @@ internal sealed class SegmentCheck
     private bool DeletesSegmentsByPrefix => DeletedPrefix is { } prefix && (Segment.IsName(prefix)
         || (prefix[(prefix.LastIndexOf('/') + 1)..] is ['s', 'e', 'g', ..] start
             && Segment.Prefix.StartsWith(start, StringComparison.Ordinal)));
-
-    /// <summary>For keys that have just been written, whose values the command does not have.</summary>
-    public static Task WarnOfStoredAsync(Invocation run, string keyspace, IEnumerable<Key> keys) => AdviseAsync(async () =>
-    {
-        var check = new SegmentCheck();
-        var read = ReadOptions.Linearizable with { WithLargeValues = false };
-        foreach (var some in keys.Take(Limits.MaxMutations).Chunk(100))
-        {
-            foreach (var (key, entry) in some.Zip(await run.Client.Keyspace(keyspace).GetManyAsync(some, read, run.Cancellation)))
-            {
-                _ = entry is null ? check.Delete(key) : check.Put(key, entry.Value.Span);
-            }
-        }
-
-        await check.WarnAsync(run, keyspace);
-    });
 
     /// <param name="replaces">Whether the key is known to have had another value.</param>
     public SegmentCheck Put(Key key, ReadOnlySpan<byte> value, bool replaces = false)
@@ -69,23 +51,23 @@ internal sealed class SegmentCheck
         return this;
     }
 
-    public Task WarnAsync(Invocation run, string keyspace) => AdviseAsync(async () =>
+    public async Task RunAsync(IKeyspace keyspace, Action<string> warn, CancellationToken cancellation)
     {
         foreach (var (flag, segment) in FindUnaccompanied())
         {
-            if (await SegmentUse.PlacesOf(flag, segment).ToAsyncEnumerable().AllAsync((key, _) => IsMissingAsync(run, keyspace, key)))
+            if (await SegmentUse.PlacesOf(flag, segment).ToAsyncEnumerable()
+                .AllAsync((key, stop) => IsMissingAsync(keyspace, key, stop), cancellation).ConfigureAwait(false))
             {
-                run.Warn(
-                    NamedFlag.Shown($"'{flag}' targets the segment '{Segment.ShortName(segment)}', which does not exist in '{keyspace}' "
-                    + "and so has no members. Define it with qs flag segment, or bring it along with qs flag copy."));
+                warn($"'{flag}' targets the segment '{Segment.ShortName(segment)}', which does not exist in '{keyspace.Name}' "
+                    + "and so has no members. Define it with qs flag segment, or bring it along with qs flag copy.");
             }
         }
 
         if (_deletedSegments.Count + _replacedSegments.Count > 0 || DeletesSegmentsByPrefix)
         {
-            await WarnOfUsedAsync(run, keyspace);
+            await WarnOfUsedAsync(keyspace, warn, cancellation).ConfigureAwait(false);
         }
-    });
+    }
 
     /// <summary>The flags among the changes, with each segment that is not among the changes too.</summary>
     public IEnumerable<(string Flag, string Segment)> FindUnaccompanied() =>
@@ -102,17 +84,17 @@ internal sealed class SegmentCheck
         return _changed.Count < MaxKeys ? [.. _changed.Keys.Where(key => Segment.IsName(key) && !IsNamed(key))] : [];
     }
 
-    private async Task WarnOfUsedAsync(Invocation run, string keyspace)
+    private async Task WarnOfUsedAsync(IKeyspace keyspace, Action<string> warn, CancellationToken cancellation)
     {
         bool HasPrefix(string key) => DeletedPrefix is not null && key.StartsWith(DeletedPrefix, StringComparison.Ordinal);
         var near = DeletedPrefix ?? _deletedSegments.Concat(_replacedSegments).First();
-        var use = await SegmentUse.ReadAsync(run.Client.Keyspace(keyspace), near, run.Cancellation);
+        var use = await SegmentUse.ReadAsync(keyspace, near, cancellation).ConfigureAwait(false);
         use.Change(_changed, HasPrefix);
         foreach (var segment in _replacedSegments)
         {
             if (use.FlagsOf(segment).FindAll(flag => !_changed.ContainsKey(flag)) is [_, ..] others)
             {
-                run.Warn(NamedFlag.Shown($"the new definition of '{segment}' also changes who has {SegmentUse.Listed(others)}."));
+                warn($"the new definition of '{segment}' also changes who has {SegmentUse.Listed(others)}.");
             }
         }
 
@@ -120,30 +102,18 @@ internal sealed class SegmentCheck
         {
             if (use.FlagsOf(segment) is [_, ..] flags)
             {
-                run.Warn(NamedFlag.Shown($"the segment '{segment}' is used by {SegmentUse.Listed(flags)}. "
-                    + "Once it is deleted, its members are neither targeted nor excluded."));
+                warn($"the segment '{segment}' is used by {SegmentUse.Listed(flags)}. "
+                    + "Once it is deleted, its members are neither targeted nor excluded.");
             }
         }
     }
 
-    private static async Task AdviseAsync(Func<Task> check)
-    {
-        try
-        {
-            await check();
-        }
-        catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
-        {
-            // A write that has succeeded must not look like a failure.
-        }
-    }
-
     /// <summary>False if it is not known.</summary>
-    private static async ValueTask<bool> IsMissingAsync(Invocation run, string keyspace, string key)
+    private static async ValueTask<bool> IsMissingAsync(IKeyspace keyspace, string key, CancellationToken cancellation)
     {
         try
         {
-            return await run.Client.Keyspace(keyspace).GetAsync(key, new ReadOptions { WithLargeValues = false }, run.Cancellation) is null;
+            return await keyspace.GetAsync(key, new ReadOptions { WithLargeValues = false }, cancellation).ConfigureAwait(false) is null;
         }
         catch (Exception e) when (e is QuicksilverException { IsTransient: false } or ArgumentException)
         {
