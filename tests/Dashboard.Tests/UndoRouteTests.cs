@@ -143,6 +143,49 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         Assert.Equal("off", (await next.GetAsync("sale", cancellation: Stop))!.Text);
     }
 
+    [Fact]
+    public async Task The_preview_names_a_flag_that_would_be_without_its_segment()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var flags = await CreateAsync(client, "undo-segment");
+        await QsAsync("flag segment undo-segment testers --where targetingKey=ada");
+        var created = (await flags.GetAsync("segments/testers", ReadOptions.Linearizable, Stop))!.Revision;
+        var whileUnused = await PreviewAsync(site, "undo-segment", created);
+        await QsAsync("flag on undo-segment inbox");
+        await QsAsync("flag target undo-segment inbox --segment testers");
+
+        Assert.Equal(HttpStatusCode.Conflict, await RunAsync(site, "undo-segment", whileUnused));
+        var page = await browser.EnterAsync(site, $"/audit?keyspace=undo-segment&undo={created}");
+        await page.SeeAsync("the segment 'segments/testers' is used by the flag 'inbox'");
+
+        var deleted = await flags.DeleteAsync("inbox", cancellation: Stop);
+        await flags.DeleteAsync("segments/testers", cancellation: Stop);
+        await page.GoAsync($"/audit?keyspace=undo-segment&undo={deleted.Revision}");
+        await page.SeeAsync("'inbox' targets the segment 'testers', which does not exist");
+        await page.EndAsync();
+    }
+
+    [Fact]
+    public async Task The_preview_counts_a_key_whose_earlier_value_has_expired_as_deleted()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-expired");
+        await QsAsync("put undo-expired ban short --ttl 1s");
+        var change = await keys.PutAsync("ban", "lasting", cancellation: Stop);
+
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                var request = JsonSerializer.Serialize(new { revision = change.Revision.Value });
+                using var answer = await site.SendAsync(HttpMethod.Post, "/api/undo/undo-expired/preview", request, Site.Change);
+                var step = JsonElement.Parse(await answer.Content.ReadAsStringAsync(Stop)).GetProperty("steps")[0];
+                return step.GetProperty("version").ValueKind == JsonValueKind.Null;
+            },
+            "a deletion in the preview", Stop);
+    }
+
     private async Task QsAsync(string line) => Assert.Equal(0, (await shared.Cluster.QsAsync("hub", line.Split(' '))).ExitCode);
 
     private Task<Site> EnterAsync() => Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite: true);

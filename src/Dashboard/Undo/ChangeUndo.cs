@@ -23,6 +23,9 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
     /// <inheritdoc cref="UnservedValues"/>
     public List<Key> Unserved { get; private init; } = [];
 
+    /// <inheritdoc cref="UndoEffects.Warnings"/>
+    public List<string> Warnings { get; private init; } = [];
+
     /// <summary>False if the caller's rights may hide a kill switch from <see cref="Contested"/>.</summary>
     public bool SeesPushes { get; private init; }
 
@@ -31,7 +34,7 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
     /// <param name="overwrites">Whether the plan includes the contested keys.</param>
     public static async Task<ChangeUndo> PlanAsync(
         LoggedClient client, KeyspaceSummary keyspace, List<AuditEntry> change, List<AuditEntry> all, bool overwrites,
-        CancellationToken cancellation)
+        DateTimeOffset now, CancellationToken cancellation)
     {
         var history = client.HistoryOf(keyspace.Source);
         var staged = await history.FindStagedAsync(cancellation).ConfigureAwait(false);
@@ -77,19 +80,23 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
             contested.TryAdd(step.Key, pushed![step.Key]);
         }
 
+        steps.RemoveAll(step => !overwrites && contested.ContainsKey(step.Key));
+        var effects = await UndoEffects.ReadAsync(client, keyspace.Source, steps, now, cancellation).ConfigureAwait(false);
         var limited = new UndoPlan(
-            before, change[0].Revision, steps.FindAll(step => overwrites || !contested.ContainsKey(step.Key)),
+            before, change[0].Revision, effects.Steps,
             [.. plans.SelectMany(plan => plan.Lost)], [.. plans.SelectMany(plan => plan.LostPrefixes).Where(IsOwn)],
             plans.Select(plan => plan.RetainedFrom).FirstOrDefault());
         return new(limited, contested)
         {
+            Warnings = effects.Warnings,
             SeesPushes = pushed is not null,
             Unserved = staged is null ? [] : await new UnservedValues(client, staged, cancellation).FindAsync(limited).ConfigureAwait(false),
         };
     }
 
     /// <summary>Staging copies all keys to the writers' keyspace. An undo of these writes would delete the keys.</summary>
-    private static async Task<List<AuditEntry>> WithoutFirstCopiesAsync(StagedPast staged, List<AuditEntry> change, CancellationToken cancellation)
+    private static async Task<List<AuditEntry>> WithoutFirstCopiesAsync(
+        StagedPast staged, List<AuditEntry> change, CancellationToken cancellation)
     {
         for (var count = change.Count; count > 0; count--)
         {
@@ -105,7 +112,8 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
     }
 
     /// <summary>The keys that an earlier undo has already restored. A transaction is read only as long as it looks like an undo.</summary>
-    private static async Task<HashSet<Key>> FindRestoredAsync(KeyspaceHistory history, IEnumerable<UndoStep> steps, CancellationToken cancellation)
+    private static async Task<HashSet<Key>> FindRestoredAsync(
+        KeyspaceHistory history, IEnumerable<UndoStep> steps, CancellationToken cancellation)
     {
         HashSet<Key> restored = [];
         foreach (var transaction in steps.Where(step => step is { IsThere: true, Version: not null }).GroupBy(step => step.ChangedAt))
@@ -127,16 +135,17 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
         {
             var target = await history.ReadTargetAsync(step, null, cancellation).ConfigureAwait(false);
             var present = await history.ReadTargetAsync(step with { Version = step.ChangedAt }, null, cancellation).ConfigureAwait(false);
-            return RolloutClient.HashOf(target) == RolloutClient.HashOf(present) && target!.ExpiresAt.HasValue == present!.ExpiresAt.HasValue;
+            return RolloutClient.HashOf(target) == RolloutClient.HashOf(present)
+                && target!.ExpiresAt.HasValue == present!.ExpiresAt.HasValue;
         }
     }
 
-    /// <summary>Equal for plans that write the same versions over the same versions.</summary>
+    /// <summary>Equal for plans that write the same versions over the same versions, with the same warnings.</summary>
     /// <param name="history">Of the cluster. A restored hub assigns the same revisions again.</param>
     public string Digest(string history)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(Encoding.UTF8.GetBytes(history));
+        hash.AppendData(Encoding.UTF8.GetBytes(string.Join('\n', Warnings.Prepend(history))));
         foreach (var step in Plan.Steps)
         {
             hash.AppendData(Encoding.UTF8.GetBytes($"{step.ChangedAt} {step.IsThere} {step.Version} {step.Key.Span.Length} "));

@@ -76,7 +76,8 @@ internal sealed class UndoRoutes(
             "series" => found.Series,
             _ => throw new BadRequestException("'scope' must be revision, change or series."),
         };
-        var undo = await ChangeUndo.PlanAsync(client, keyspace, change, found.All, request.Overwrites, stop).ConfigureAwait(false);
+        var undo = await ChangeUndo.PlanAsync(client, keyspace, change, found.All, request.Overwrites, time.GetUtcNow(), stop)
+            .ConfigureAwait(false);
         var digest = undo.Digest($"{client.Session?.Position.History}");
         if (call.Rest == "preview")
         {
@@ -105,7 +106,7 @@ internal sealed class UndoRoutes(
     private static object Describe(KeyspaceSummary keyspace, ChangeContext found, ChangeUndo undo, string digest, bool mayBeCut) => new
     {
         keyspace.Name, keyspace.IsStaged, By = found.Entry.Principal, Digest = digest, MayBeCut = mayBeCut,
-        undo.SeesPushes, IsHeld = KeyspaceSummaries.StateOf(keyspace)?.Phase == RolloutPhase.Held,
+        undo.Warnings, undo.SeesPushes, IsHeld = KeyspaceSummaries.StateOf(keyspace)?.Phase == RolloutPhase.Held,
         HasAllKeys = UndoRights.EditablePrefixes(keyspace).Exists(prefix => prefix.IsEmpty),
         Scopes = new { Revision = Describe([found.Entry]), Change = Describe(found.Change), Series = Describe(found.Series) },
         Steps = undo.Plan.Steps.Select(step => new { Key = step.Key.Memory, Version = step.Version?.Value }),

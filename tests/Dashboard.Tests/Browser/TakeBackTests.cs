@@ -81,6 +81,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         var page = await company.SignInAsync(browser, "flo:on-call", 403, 409, 422);
         var keyboard = new KeyboardUser(page);
         await company.QsAsync("keyspace create parts");
+        await ImportAsync("parts", 1_200, "good");
         Assert.Equal(200, await PostAsync(page, "v1/parts", new { mutations = new[] { new { put = "row/1500", value = "" } } }));
         await ImportAsync("parts", 4_100, "bad");
         await company.QsAsync("guard set parts --not-empty --yes");
@@ -104,7 +105,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await keyboard.ConfirmAsync("parts", "Override the guard and undo");
         await page.SeeAsync("Outcome unknown");
         await Eventually.TrueAsync(() => Logged("parts", "undo").Count(outcome => outcome == "Committed") == 5, "all parts", Stop);
-        Assert.Equal([""], await ValuesAsync("parts"));
+        Assert.Equal(Enumerable.Repeat("good", 1_200).Append(""), await ValuesAsync("parts"));
         await page.EndAsync();
     }
 

@@ -5,6 +5,7 @@ import { count, many } from '../format';
 import { GitBadge } from '../keys/git';
 import { useLoaded } from '../load';
 import { Badge, Stat } from '../look';
+import { Shown } from '../shown';
 import { Author, KeyCell, KeyList } from './list';
 import { type Preview, readValues, type Step } from './routes';
 
@@ -47,16 +48,22 @@ export function PreviewKeys({ of, overwrites }: { of: Preview; overwrites: boole
     const left = leftOf(of, overwrites);
     return (
         <>
+            {of.warnings.map(warning => (
+                <p key={warning} class="notice attention" role="alert"><span><b>Warning:</b> <Shown of={warning} /></span></p>
+            ))}
             <dl class="stats">
                 <Stat name="To restore">{count(of.steps.length - deleted)}</Stat>
                 <Stat name="To delete" tone={deleted > 0 ? 'failed' : 'plain'}>{count(deleted)}</Stat>
                 <Stat name="Not undone" tone={left > 0 ? 'attention' : 'plain'}>{count(left)}</Stat>
             </dl>
             {rows.length === 0 ? <p class="none">Nothing is left to undo.</p> : (
-                <KeyList rows={rows} columns={['Key', 'Undo', 'Value']}>{page => <Rows keyspace={of.name} rows={page} />}</KeyList>
+                <KeyList rows={rows} columns={['Key', 'Undo', 'Value']}>
+                    {page => <Rows keyspace={of.name} isStaged={of.isStaged} rows={page} />}
+                </KeyList>
             )}
             {of.steps.length > 1_000 && !of.isStaged
-                && <p class="soft">{many(of.steps.length, 'key')} need several transactions, and readers see each of them.</p>}
+                && <p class="soft">{many(of.steps.length, 'key')} need several transactions, and readers see each of them.
+                    A key whose earlier value has expired is deleted.</p>}
         </>
     );
 }
@@ -69,7 +76,7 @@ function Action({ step, hasExpired }: { step: Step | undefined; hasExpired: bool
     return step.version === null || hasExpired ? <Badge>delete</Badge> : <Badge tone="active">restore</Badge>;
 }
 
-function Rows({ keyspace, rows }: { keyspace: string; rows: Row[] }) {
+function Rows({ keyspace, isStaged, rows }: { keyspace: string; isStaged: boolean; rows: Row[] }) {
     const steps = rows.flatMap(row => row.step ?? []);
     const { value, problem } = useLoaded(stop => readValues(keyspace, steps, stop), [steps]);
     return (
@@ -81,7 +88,7 @@ function Rows({ keyspace, rows }: { keyspace: string; rows: Row[] }) {
                         <KeyCell of={row.key} />
                         <td><Action step={row.step} hasExpired={words?.verb === 'deleted'} /></td>
                         <td>
-                            {row.other && <p>Also changed by <Author of={row.other.by} /></p>}
+                            {row.other && <p>Also changed {isStaged && 'or pushed '}by <Author of={row.other.by} /></p>}
                             {row.note}
                             {words && <Parts of={words} />}
                             {isFromGit && <p><GitBadge /> Make the repository match, and run <code>qs apply</code> afterwards.</p>}

@@ -41,6 +41,9 @@ export interface Preview {
     scopes: Record<Scope, { first: number; last: number; from: string; transactions: number; writes: number }>;
     steps: Step[];
 
+    /** About flags whose segments the undo changes, deletes or lacks. */
+    warnings: string[];
+
     /** The keys that another write has changed too. */
     contested: { key: string; by: string | null }[];
 
