@@ -56,7 +56,7 @@ public sealed class ReplicationTests(Browser browser, SharedCluster shared)
 
         await page.GoAsync("#/regions/eu");
         await ConfirmAsync("Pause");
-        await page.SeeAsync("is paused by operator (dashboard) until");
+        await Task.WhenAll(page.SeeAsync("Replication to node eu is paused"), page.SeeAsync("paused by operator (dashboard) until"));
         await page.GoAsync("#/regions/eu/eu");
         await page.SeeAsync("Candidates");
         await ConfirmAsync("Pin upstream");
