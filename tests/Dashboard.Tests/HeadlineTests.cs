@@ -57,6 +57,9 @@ public sealed class HeadlineTests
         Says(Ok, "The hub works. There are no regions.", Hub(Ok), []);
         Says(Ok, "1 region is a few seconds behind.", Hub(Ok), [Regions(Ok)[0] with { Lag = TimeSpan.FromSeconds(6), LagRevisions = 9 }]);
         Says(Bad, "Node hub-0 is low on disk space.", Hub(Bad), Regions(Ok), Of(ProblemKind.DiskLow));
+        var (led, lost) = (Hub(Bad) with { Leader = NodeId.Parse("hub-1") }, Of(ProblemKind.MemberUnreachable));
+        Says(Bad, "Hub member hub-0 is unreachable. The hub still takes writes.", led, Regions(Ok), lost);
+        Says(Bad, "Hub member hub-0 is unreachable.", Hub(Bad), Regions(Ok), lost);
         Says(Bad, "2 rollouts are held.", Hub(Bad), Regions(Ok), Of(ProblemKind.RolloutHeld), Of(ProblemKind.RolloutHeld));
         Says(Bad, "The cluster needs attention.", Hub(Bad), Regions(Ok), Of((ProblemKind)byte.MaxValue));
         Says(Bad, "1 of 3 regions needs attention.", Hub(Ok), Regions(Bad, Ok, Ok));

@@ -27,6 +27,8 @@ internal static class Headline
             null => "The hub does not answer: writes fail. Reads do not need the hub.",
             { Level: HealthLevel.Silent } => "Nothing has been heard of the hub for a while. Reads do not need the hub.",
             { Level: HealthLevel.Failed } => "The hub takes no writes. Reads do not need the hub.",
+            { Leader: not null } when overview.Problems is [{ Kind: ProblemKind.MemberUnreachable } lost] =>
+                $"{ProblemWords.Of(lost)!.Title}. The hub still takes writes.",
             _ when overview.Problems is [var only] && ProblemWords.Of(only) is { } words => $"{words.Title}.",
             _ when bad > 0 => bad == regions.Length && bad == 1 ? "The region needs attention." : $"{bad} of {regions.Length} regions need{(bad == 1 ? "s" : "")} attention.",
             _ when level > HealthLevel.Ok => Summarize(overview.Problems),
