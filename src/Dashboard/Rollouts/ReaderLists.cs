@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -38,12 +40,32 @@ internal sealed class ReaderLists(ClusterClients clients, KeyspaceSummaries summ
 
         // An earlier census may not know the change yet, and would confirm the one before it.
         var census = await TakeAsync(keyspace, time.GetTimestamp(), context.RequestAborted).ConfigureAwait(false);
-        var receipt = ReaderReceipt.Of(census, context.Request.Query["key"], []);
+        var goals = ParseGoals(context.Request.Query["goals"].ToString());
+        var receipt = ReaderReceipt.Of(census, context.Request.Query["key"], goals);
         return new
         {
+            // The page repeats the goals, so that it does not wait for later writes. A census that lacks a node may lack the change.
+            Goals = census.NotAsked.Count == 0 ? string.Join(',', goals.Select(goal => $"{goal.Key}:{goal.Value}")) : null,
             receipt.IsComplete, Summary = receipt.Summary(keyspace), NotAskedCount = census.NotAsked.Count,
             Details = receipt.Details().Take(summary.MaySteer ? MaxNotAsked : 0).ToList(),
         };
+    }
+
+    private static Dictionary<KeyspaceName, Revision> ParseGoals(string text)
+    {
+        Dictionary<KeyspaceName, Revision> goals = [];
+        foreach (var goal in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (goal.Split(':') is not [var name, var number] || !KeyspaceName.TryParse(name, out var copy)
+                || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var revision))
+            {
+                throw new BadRequestException("'goals' must be those of an earlier answer.");
+            }
+
+            goals[copy] = new(revision);
+        }
+
+        return goals;
     }
 
     private async Task<ReaderCensus> TakeAsync(KeyspaceName keyspace, long since, CancellationToken cancellation)

@@ -106,7 +106,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
     {
         await StageAsync("steered");
         await QsAsync("flag on steered sale --now", "rollout set steered --approve 1 --ring-bake 1=0s --ring-bake 2=1h --timed");
-        await QsAsync("put steered.next tea free");
+        await QsAsync("flag on steered other --now", "put steered.next tea free");
         await using var site = await EnterAsync(mayWrite: true);
         var page = await browser.EnterAsync(site, "/rollouts");
         await page.ClickAsync("steered");
@@ -122,7 +122,10 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         await page.ClickAsync("Off everywhere now: sale");
         await page.ClickAsync("Switch it off");
         await page.SeeAsync("<i>shop-2</i> in region eu has not confirmed the change");
-        await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.");
+        await page.MissAsync("could not be asked");
+
+        // The instance has the kill switch, but not the change that follows it.
+        await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.", () => QsAsync("flag off steered other --now"));
         await page.SeeAsync("1 of 1 reporting instances of 'steered' have the change.");
         await page.EndAsync();
         await QsAsync("rollout discard steered");
@@ -211,7 +214,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         $"the bake of ring {ring}");
 
     /// <summary>As an instance in region eu, healthy if the problem is empty. One that was never healthy aborts nothing.</summary>
-    private async Task ReportAsync(string keyspace, string name, string problem)
+    private async Task ReportAsync(string keyspace, string name, string problem, Func<Task>? beforeReport = null)
     {
         await own.Cluster.LevelAsync("eu", Stop);
         var address = $"http://127.0.0.1:{own.Cluster.HttpPort("eu")}/v1/{keyspace}";
@@ -220,6 +223,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         var line = await events.ReadLineAsync(Stop);
         line = line is "" ? await events.ReadLineAsync(Stop) : line;
         var cursor = JsonDocument.Parse(line!).RootElement.GetProperty("cursor").GetString();
+        await (beforeReport?.Invoke() ?? Task.CompletedTask);
         using var answer = await http.PostAsJsonAsync(
             new Uri($"{address}:report"), new { id = "1", name, cursor, healthy = problem == "", problem }, Stop);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Stop));

@@ -11,17 +11,26 @@ interface Answer {
     summary: string;
     details: string[];
     notAskedCount: number;
+
+    /** The revisions that the answer waits for, or null if they are not known yet. */
+    goals: string | null;
 }
 
 /** Each question goes to all nodes, so it is asked only until all instances have the change, and for about a minute at most. */
 const maxQuestions = 30;
 
 export function Receipt({ keyspace, id }: { keyspace: string; id: KeyId }) {
-    const asked = useRef<{ count: number; last: Answer | null }>({ count: 0, last: null }).current;
+    const asked = useRef<{ count: number; last: Answer | null; goals: string }>({ count: 0, last: null, goals: '' }).current;
     const address = `api/receipt/${keyspace}?key=${encodeURIComponent(toText(bytesOf(id)) ?? '')}`;
-    const { value, problem } = useLoaded(
-        async stop => asked.last?.isComplete || ++asked.count > maxQuestions ? asked.last : asked.last = await get<Answer>(address, stop),
-        [address], 2);
+    const ask = async (stop: AbortSignal) => {
+        if (!asked.last?.isComplete && ++asked.count <= maxQuestions) {
+            asked.last = await get<Answer>(`${address}&goals=${encodeURIComponent(asked.goals)}`, stop);
+            asked.goals = asked.last.goals ?? asked.goals;
+        }
+
+        return asked.last;
+    };
+    const { value, problem } = useLoaded(ask, [address], 2);
     return (
         <div class={`notice ${value?.isComplete ? 'ok' : value === null && problem === null ? 'staged' : 'attention'}`} role="status">
             <div>

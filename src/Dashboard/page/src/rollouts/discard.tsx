@@ -41,8 +41,9 @@ export function DiscardDialog({ keyspace, done, close }: { keyspace: OpenKeyspac
             isReady={value !== null} act={() => act(value!)} close={close}>
             <div class="sheet">
                 <Failure problem={refusals.at(-1)} />
-                {refusals.length > 0 && mayRead(keyspace, '')
-                    && <p>This discards all pending keys without a check: <Command line={`qs rollout discard ${name}`} /></p>}
+                {refusals.length > 1 && mayRead(keyspace, '') && (
+                    <p>If the keys keep changing, discard them without a list: <Command line={`qs rollout discard ${name}`} /></p>
+                )}
                 <p>These keys go back to the stable copy, and the hold ends. Their histories keep the discarded values.</p>
                 {!mayRead(keyspace, '') && (
                     <p class="late">
