@@ -30,9 +30,25 @@ public sealed class ChangeGroupTests
     [InlineData("a 0 0 1, a 0 1 1, a 0 2 500", "3 2 1")]
     public void Writes_are_grouped_by_their_author_size_pace_and_keys(string log, string expected)
     {
-        var groups = ChangeGroup.Of(log.Split(", ").Select(Parse).Reverse());
-        Assert.Equal(expected, string.Join(' ', groups.Select(group => string.Concat(group.Entries.Select(one => one.Revision)))));
+        var entries = log.Split(", ").Select(Parse).Reverse().ToList();
+        Assert.Equal(expected, Describe(entries));
+
+        var cut = entries.ConvertAll(Cut);
+        Assert.Equal(expected, Describe(ChangeGroup.NeedsAllKeys(cut) ? entries : cut));
     }
+
+    [Theory]
+    [InlineData("a 0 0 500, a 0 500 500, a 1 1000 70", false)]
+    [InlineData("a 0 0 500, b 0 7 1, a 0 500 70, a 60 0 500, a 60 500 70", false)]
+    [InlineData("a 0 0 500, a 0 500 500, a 0 0 500", true)]
+    [InlineData("a 0 0 500, a 0 500 500, a 9 250 500", true)]
+    public void Only_writes_that_may_not_belong_to_an_import_need_all_its_keys(string log, bool expected) =>
+        Assert.Equal(expected, ChangeGroup.NeedsAllKeys(log.Split(", ").Select(Parse).Reverse().Select(Cut)));
+
+    private static AuditEntry Cut(AuditEntry entry) => entry with { Changes = [.. entry.Changes.Take(20)] };
+
+    private static string Describe(List<AuditEntry> entries) =>
+        string.Join(' ', ChangeGroup.Of(entries).Select(group => string.Concat(group.Entries.Select(one => one.Revision))));
 
     private static AuditEntry Parse(string write, int index)
     {

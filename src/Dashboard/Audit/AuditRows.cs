@@ -29,6 +29,12 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
     /// <summary>Returns the newest entry of each row, and the group of each.</summary>
     /// <param name="narrow">Returns what is shown of an entry, or null if the entry does not match.</param>
     public async Task<(AuditPage Page, List<Group> Groups)> ReadAsync(
+        AuditFilter filter, DateTimeOffset from, Func<AuditEntry, AuditEntry?> narrow, bool withSteps) =>
+        await TryReadAsync(filter, from, narrow, withSteps).ConfigureAwait(false)
+        ?? (await TryReadAsync(filter with { WithAllKeys = true }, from, narrow, withSteps).ConfigureAwait(false))!.Value;
+
+    /// <summary>Returns null if the filter asks only for the first keys of each entry, and the rows depend on the other keys.</summary>
+    private async Task<(AuditPage Page, List<Group> Groups)?> TryReadAsync(
         AuditFilter filter, DateTimeOffset from, Func<AuditEntry, AuditEntry?> narrow, bool withSteps)
     {
         var (matches, limit) = (new List<AuditEntry>(), filter.Limit);
@@ -38,7 +44,7 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
         for (var pages = 0; pages < MaxPages; pages++)
         {
             page = await client.Catalog
-                .ReadAuditPageAsync(filter with { Before = page.Next, Limit = PageSize, WithAllKeys = true }, context.RequestAborted)
+                .ReadAuditPageAsync(filter with { Before = page.Next, Limit = PageSize }, context.RequestAborted)
                 .ConfigureAwait(false);
             foreach (var entry in page.Entries.Where(entry => entry.CommittedAt >= from))
             {
@@ -60,6 +66,11 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
                 continue;
             }
 
+            if (!filter.WithAllKeys && matches.Exists(IsCut) && ChangeGroup.NeedsAllKeys(matches))
+            {
+                return null;
+            }
+
             all = ChangeGroup.Of(matches);
             var complete = all.TakeWhile(group => page.Next is null || !MayBeginBefore(group, reached)).Count();
             if (page.Next is null || complete > limit || (complete > 0 && pages + 1 >= QuickPages))
@@ -76,13 +87,22 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
             var guards = parts.SelectMany(part => part.OverriddenGuards?.Split(' ') ?? []).Distinct().ToList();
             entries.Add(parts[0] with { OverriddenGuards = guards.Count == 0 ? null : string.Join(' ', guards) });
             var isStep = await IsStepAsync(group.Entries[0]).ConfigureAwait(false);
-            var mayUndo = !isStep && await MayUndoAsync(group).ConfigureAwait(false);
+            var editable = isStep ? [] : await FindUndoablePrefixesAsync(group).ConfigureAwait(false);
+            var mayUndo = editable.Exists(
+                prefix => group.Entries.SelectMany(entry => entry.Changes).Any(change => change.Key.Span.StartsWith(prefix.Span)));
+            if (!mayUndo && editable.Count > 0 && !filter.WithAllKeys && group.Entries.Exists(IsCut))
+            {
+                return null;
+            }
+
             groups.Add(new(parts.ConvertAll(part => new Part(part.Revision.Value, part.ChangeCount)), isStep, mayUndo));
         }
 
         page = all.Count > limit ? new([], all[limit].Entries[0].Revision.Next, null) : page;
         return (page with { Entries = entries }, groups);
     }
+
+    private static bool IsCut(AuditEntry entry) => entry.Changes.Count < entry.ChangeCount;
 
     private static bool MayBeginBefore(ChangeGroup group, DateTimeOffset time) =>
         ChangeGroup.IsBatch(group.Oldest) && group.Oldest.CommittedAt - time <= ChangeGroup.MaxPause;
@@ -108,18 +128,16 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
         return entry.Keyspace != RolloutNames.Next(keyspace.Name) || IsOfCatalog(entry) || isFilling;
     }
 
-    private async ValueTask<bool> MayUndoAsync(ChangeGroup group)
+    private async ValueTask<List<ReadOnlyMemory<byte>>> FindUndoablePrefixesAsync(ChangeGroup group)
     {
         if (!options.MayWrite || IsOfCatalog(group.Oldest)
             || await FindAsync(group.Oldest.Keyspace).ConfigureAwait(false) is not { } keyspace
             || keyspace.Source != group.Oldest.Keyspace || UndoRights.ProblemOf(keyspace, options) is not null)
         {
-            return false;
+            return [];
         }
 
-        var editable = UndoRights.EditablePrefixes(keyspace);
-        return group.Entries.SelectMany(entry => entry.Changes)
-            .Any(change => editable.Exists(prefix => change.Key.Span.StartsWith(prefix.Span)));
+        return UndoRights.EditablePrefixes(keyspace);
     }
 
     private static bool IsOfCatalog(AuditEntry entry) => entry.Changes[0].Kind >= ChangeKind.KeyspaceCreated;

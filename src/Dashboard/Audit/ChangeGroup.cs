@@ -64,6 +64,41 @@ internal sealed class ChangeGroup
         return [.. groups.OrderByDescending(group => group.Entries[0].Revision.Value)];
     }
 
+    /// <summary>
+    /// Whether entries that name only their first keys are too little for <see cref="Of"/>. They are enough for the plain course of an
+    /// import, in which each batch follows a full batch at once, and no named key is repeated.
+    /// </summary>
+    /// <param name="entries">The newest first.</param>
+    public static bool NeedsAllKeys(IEnumerable<AuditEntry> entries)
+    {
+        foreach (var writes in entries.Reverse().GroupBy(entry => (entry.Keyspace, entry.Principal)))
+        {
+            AuditEntry? batch = null;
+            HashSet<Key> named = [];
+            foreach (var next in writes)
+            {
+                var pause = next.CommittedAt - batch?.CommittedAt;
+                var keys = next.Changes.Select(change => change.Key);
+                if (batch is null || pause > MaxPause)
+                {
+                    named.Clear();
+                }
+                else if (!IsFull(batch) || !IsBatch(next) || pause > s_shortPause || named.Overlaps(keys))
+                {
+                    return true;
+                }
+
+                if (IsBatch(next))
+                {
+                    batch = next;
+                    named.UnionWith(keys);
+                }
+            }
+        }
+
+        return false;
+    }
+
     private bool IsContinuedBy(AuditEntry next)
     {
         // A file repeats few keys. A write of mostly the same keys is a correction, an undo or the next import.

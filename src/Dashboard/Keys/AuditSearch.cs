@@ -34,7 +34,7 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
         asked.ThrowIfUnknown();
         var client = await clients.OpenAsync(call.Context, asked.Session(), writes: 0).ConfigureAwait(false);
         var end = filter.Before ?? await search.FindEndAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false);
-        filter = filter with { Before = end, Limit = search.Limit };
+        filter = filter with { Before = end, Limit = search.Limit, WithAllKeys = search.WithAllChanges || search.Key != "" };
         var rows = new AuditRows(call.Context, client, summaries, options);
         var (page, groups) = asRows
             ? await rows.ReadAsync(filter, search.From, search.Narrow, withSteps).ConfigureAwait(false)
@@ -65,10 +65,7 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
         public async Task<AuditPage> RunAsync(ICatalog catalog, AuditFilter filter, CancellationToken cancellation)
         {
             var isFiltered = By != "" || Key != "" || Until != DateTimeOffset.MaxValue;
-            filter = filter with
-            {
-                Limit = isFiltered ? PageSize : Limit + 1, WithAllKeys = WithAllChanges || Key != "",
-            };
+            filter = filter with { Limit = isFiltered ? PageSize : Limit + 1 };
             var (found, changes) = (new List<AuditEntry>(), 0);
             for (var pages = 1; ; pages++)
             {

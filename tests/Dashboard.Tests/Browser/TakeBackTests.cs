@@ -179,6 +179,21 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
     }
 
     [Fact]
+    public async Task An_auditor_who_owns_only_the_last_keys_of_an_import_may_undo_them()
+    {
+        await company.TrustAsync();
+        await company.QsAsync(
+            "keyspace create tail", "access trust tail --issuer company --claim roles=tail",
+            "access grant tail --audit --read tail/row/009 --write tail/row/009");
+        await ImportAsync("tail", 100, "bad");
+        var page = await company.SignInAsync(browser, "jo:tail");
+        await page.GoAsync("/audit?keyspace=tail");
+        await page.ClickAsync($"Undo the change of revision {await LastRevisionAsync(page, "tail")}");
+        await page.SeeAsync("Only the keys that you may edit");
+        await page.EndAsync();
+    }
+
+    [Fact]
     public async Task An_undo_does_not_change_rights_guards_or_orders_through_a_dashboard_that_only_writes_keys()
     {
         var page = await company.SignInAsync(browser, "hal:on-call", 403);
