@@ -26,6 +26,7 @@ public static class DashboardEndpoints
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
         services.AddSingleton(options);
+        services.AddSingleton<KeyUsers>();
         services.AddSingleton<PersonCookie>();
         services.AddSingleton<PersonGate>();
         services.AddSingleton<PersonGrains>();

@@ -63,6 +63,9 @@ public sealed class DashboardOptions
     /// <inheritdoc cref="AdminConnection.Remembered"/>
     internal RememberedGateways? Remembered { get; set; }
 
+    /// <summary>The file that <see cref="Users"/> were read from, whose changes the dashboard follows. Null for none.</summary>
+    internal string? UsersFile { get; set; }
+
     /// <summary>Throws <see cref="ArgumentException"/> where they are not usable.</summary>
     internal void ThrowIfUnusable()
     {

@@ -123,6 +123,7 @@ internal static class DashboardCommand
     private static async Task<int> RunAsync(Invocation run, IPEndPoint endpoint, string? users, DashboardOptions options, bool mayOpen)
     {
         options.Remembered = run.Remembered;
+        options.UsersFile = users;
         foreach (var gateway in run.Gateways)
         {
             options.Gateways.Add(gateway);

@@ -31,9 +31,18 @@ public sealed class DashboardUser
     /// </summary>
     public static IReadOnlyList<DashboardUser> ReadFile(string path)
     {
+        var users = Parse(
+            TextFile.Parse(path, isStrict: false, text => text),
+            (line, problem) => throw new FormatException($"Line {line} of '{path}' {problem}."));
+        return users.Count > 0 ? users : throw new FormatException($"'{path}' has no user. Write a line 'NAME KEY' for each.");
+    }
+
+    /// <param name="onInvalid">Gets the number of each invalid line, and the end of a sentence that says why.</param>
+    internal static List<DashboardUser> Parse(string text, Action<int, string> onInvalid)
+    {
         var users = new List<DashboardUser>();
         var number = 0;
-        foreach (var line in TextFile.Parse(path, isStrict: false, text => text.Split('\n')))
+        foreach (var line in text.Split('\n'))
         {
             number++;
             var words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
@@ -48,10 +57,17 @@ public sealed class DashboardUser
                 : key.Length < MinKeyLength ? $"has a key of {key.Length} characters; it must have at least {MinKeyLength}"
                 : key.Contains(TextFile.Undecodable) ? "is not valid UTF-8"
                 : null;
-            users.Add(problem is null ? new(words[0], words[1]) : throw new FormatException($"Line {number} of '{path}' {problem}."));
+            if (problem is null)
+            {
+                users.Add(new(words[0], words[1]));
+            }
+            else
+            {
+                onInvalid(number, problem);
+            }
         }
 
-        return users.Count > 0 ? users : throw new FormatException($"'{path}' has no user. Write a line 'NAME KEY' for each.");
+        return users;
     }
 
     /// <summary>256 random bits, as text that fits into an address.</summary>

@@ -12,7 +12,7 @@ namespace Quicksilver.Dashboard;
 /// Exchanges the key of a user for a cookie, and knows him by that. Needs no node, and keeps nothing: a cookie is good until it expires, also after a restart
 /// with the same keys.
 /// </summary>
-internal sealed class SignIn(DashboardOptions options, RefusalLog refusals, TimeProvider time) : IRoutes
+internal sealed class SignIn(DashboardOptions options, KeyUsers users, RefusalLog refusals, TimeProvider time) : IRoutes
 {
     /// <summary>How long somebody stays signed in.</summary>
     private static readonly TimeSpan Life = TimeSpan.FromHours(12);
@@ -61,7 +61,7 @@ internal sealed class SignIn(DashboardOptions options, RefusalLog refusals, Time
 
         // All are compared, each in the same time whatever is wrong.
         var given = SHA256.HashData(Encoding.UTF8.GetBytes(ticket));
-        return options.Users.Where(user => CryptographicOperations.FixedTimeEquals(given, SHA256.HashData(Encoding.UTF8.GetBytes(user.Key)))).ToList().FirstOrDefault();
+        return users.Current.Where(user => CryptographicOperations.FixedTimeEquals(given, SHA256.HashData(Encoding.UTF8.GetBytes(user.Key)))).ToList().FirstOrDefault();
     }
 
     /// <summary>Who sent a request; null for nobody.</summary>
@@ -75,9 +75,8 @@ internal sealed class SignIn(DashboardOptions options, RefusalLog refusals, Time
         var content = cookie[..end];
         var middle = content.LastIndexOf('.');
         return middle > 0 && long.TryParse(content.AsSpan(middle + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var expires) && time.GetUtcNow().ToUnixTimeSeconds() < expires
-            && options.Users.FirstOrDefault(user => user.Name == content[..middle]) is { } user
-            && CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(Sign(user, content)), Encoding.UTF8.GetBytes(cookie[(end + 1)..]))
-                ? user.Name
+            && users.Current.Any(user => user.Name == content[..middle] && IsSigned(user, content, cookie[(end + 1)..]))
+                ? content[..middle]
                 : null;
     }
 
@@ -97,11 +96,15 @@ internal sealed class SignIn(DashboardOptions options, RefusalLog refusals, Time
 
     private void Log(HttpContext context, string why) => refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, why);
 
-    private static QuicksilverException Refuse(string why) =>
-        new(QuicksilverErrorCode.CredentialsNeeded, $"{why}. Open the dashboard with the address that it has printed.");
+    private QuicksilverException Refuse(string why) => new(QuicksilverErrorCode.CredentialsNeeded, users.IsUnreadable
+        ? "The dashboard cannot read its users file, so it accepts no key. Ask its administrator to look at its log."
+        : $"{why}. Open the dashboard with the address that it has printed.");
 
     /// <summary>Browsers send the cookies of one port to all others of the same host.</summary>
     public static string CookieOf(HttpRequest request) => $"quicksilver-{request.Host.Port ?? (request.IsHttps ? 443 : 80)}";
+
+    private static bool IsSigned(DashboardUser user, string content, string signature) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(Sign(user, content)), Encoding.UTF8.GetBytes(signature));
 
     private static string Sign(DashboardUser user, string content) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(user.Key), Encoding.UTF8.GetBytes(content)));

@@ -16,20 +16,20 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     /// <summary>Null unless the dashboard runs as a principal, whose reads and writes are not relayed as administration.</summary>
     private readonly GatewayLink? _ofPrincipal;
     private readonly SignIn _signIn;
-    private readonly string[] _users;
+    private readonly KeyUsers _users;
     private readonly AuditLog _log;
     private readonly RefusalLog _refusals;
     private readonly PrincipalLimits _limits;
     private readonly TimeProvider _time;
 
     public ClusterClients(
-        DashboardOptions options, KnownGateways known, SignIn signIn, AuditLog log, TimeProvider time,
+        DashboardOptions options, KnownGateways known, SignIn signIn, KeyUsers users, AuditLog log, TimeProvider time,
         ILoggerFactory loggers)
     {
         (_signIn, _log, _time) = (signIn, log, time);
         _refusals = new(time, loggers);
         _limits = new(time, "dashboard");
-        _users = [.. options.Users.Select(user => user.Name)];
+        _users = users;
         _options = new() { Deadline = options.Deadline, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes };
         _connection = new(options.GivenGateways, options.Certificate, time, loggers)
         {
@@ -37,6 +37,11 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         };
         _ofPrincipal = options.Relay?.OpenLink();
     }
+
+    private string[] UserNames => [.. _users.Current.Select(user => user.Name)];
+
+    /// <summary>Without them, a write through a region would need that region's right to write too. Null without a certificate.</summary>
+    private WriteTokens? Tokens => field ??= _connection.Transport is { } transport ? new(transport) : null;
 
     private GatewayLink Link => _ofPrincipal ?? _connection.Link;
 
@@ -62,19 +67,23 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
 
         var client = new QuicksilverClient(Link, _options, _time) { Session = session };
         client.SessionState.Writer = () => _connection.Transport is { } transport ? Author.Of(transport.Current.Name, user) : null;
-        return new LoggedClient(client, user, _users, _log);
+        client.SessionState.Tokens = Tokens;
+        return new LoggedClient(client, user, UserNames, _log);
     }
 
     /// <summary>The nodes enforce the rights of the person's principals, and check that their trust rules still exist.</summary>
     private LoggedClient OpenFor(CallerIdentity caller, SessionToken? session)
     {
-        var state = new Session(_time) { OnBehalf = caller.Principal, Credential = caller.Credential, Writer = () => caller.Writer };
+        var state = new Session(_time)
+        {
+            OnBehalf = caller.Principal, Credential = caller.Credential, Writer = () => caller.Writer, Tokens = Tokens,
+        };
         var client = new QuicksilverClient(Link, _options, _time, session: state) { Session = session };
-        return new(client, caller.Writer!, _users, _log);
+        return new(client, caller.Writer!, UserNames, _log);
     }
 
     /// <summary>With all rights of the dashboard's certificate.</summary>
-    public IQuicksilverClient OpenOwn() => new QuicksilverClient(Link, _options, _time);
+    public IQuicksilverClient OpenOwn() => new QuicksilverClient(Link, _options, _time, session: new(_time) { Tokens = Tokens });
 
     /// <inheritdoc cref="NewestAccess.ReadAsync(LinkSession, TimeProvider)"/>
     public async Task<NewestAccess?> ReadNewestAccessAsync()
