@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Primitives;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
@@ -10,6 +11,8 @@ namespace Quicksilver.Configuration;
 internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration)
     : IHostedService, IDisposable
 {
+    private IDisposable? _arrayChecks;
+
     /// <summary>To be called before the follower starts.</summary>
     public static void Prepare(IServiceCollection registered, SourcePlan plan)
     {
@@ -58,6 +61,13 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
             follower().ApplyAgain(static () => { });
         }
 
+        if (configuration is IConfigurationRoot root)
+        {
+            var arrays = new MergedArrays(root, plan);
+            _arrayChecks ??= ChangeToken.OnChange(root.GetReloadToken, () => arrays.Check(follower()));
+            arrays.Check(follower());
+        }
+
         if (plan.Configured is not { } used || ConfiguredConnection.Read(configuration) is not { } final || final == used.Text)
         {
             return Task.CompletedTask;
@@ -76,7 +86,11 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose() => follower().Dispose();
+    public void Dispose()
+    {
+        _arrayChecks?.Dispose();
+        follower().Dispose();
+    }
 
     private static IEnumerable<SourcePlan> PlansOf(IServiceCollection registered) => registered
         .Where(service => service.ServiceType == typeof(Registration))

@@ -34,10 +34,13 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             }
         }
 
+        var arrays = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         for (var layer = 0; layer < plan.Prefixes.Length; layer++)
         {
             var own = Array.FindAll(rows, row => ParsedOf(row).Layer == layer);
-            RemoveBelow(settings, own.SelectMany(row => ParsedOf(row).Json?.Arrays ?? Enumerable.Empty<string>()).ToHashSet(StringComparer.OrdinalIgnoreCase));
+            var ownArrays = own.SelectMany(row => ParsedOf(row).Json?.Arrays ?? []).ToHashSet(StringComparer.OrdinalIgnoreCase);
+            RemoveBelow(settings, ownArrays);
+            arrays.UnionWith(ownArrays);
             foreach (var row in own)
             {
                 var parsed = ParsedOf(row);
@@ -65,7 +68,7 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             settings[path] = (value, null);
         }
 
-        return new(settings);
+        return new(settings) { Arrays = arrays };
     }
 
     private static Parsed Parse(SourcePlan plan, Row row)
@@ -108,6 +111,11 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     }
 
     public int Count => _settings.Count;
+
+    /// <summary>The sections that are JSON arrays.</summary>
+    public IReadOnlySet<string> Arrays { get; private init; } = new HashSet<string>();
+
+    public IEnumerable<string> Paths => _settings.Keys;
 
     public bool TryGet(string path, out string? value, out Row? row)
     {

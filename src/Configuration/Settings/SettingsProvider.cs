@@ -54,6 +54,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
     public KeyspaceFollower Follower { get; }
 
+    public SettingsMap Map => _map;
+
     private Trial? OwnTrial => _trial is { } trial && trial.Thread == Environment.CurrentManagedThreadId ? trial : null;
 
     private SettingsMap Visible => OwnTrial?.Map ?? _map;
