@@ -108,6 +108,11 @@ internal sealed class ImportRun
         {
             _run.Warn(refusal);
         }
+        else if (_importer.Deletions.UnlimitedLoss is var (deleted, before))
+        {
+            var repair = _plan.Writes ? " If it is incomplete, import the complete file now." : "";
+            _run.Warn($"{_plan.Name} lacks {deleted} of {before} keys.{repair} To refuse such a file, add {MaxDelete.Option}.");
+        }
 
         if (!_plan.Writes && !_plan.IsDryRun)
         {

@@ -6,6 +6,9 @@ namespace Quicksilver.Client;
 /// <summary>Compares the total of a replacement's deletions with the job's own limits, and with the guard of the keyspace.</summary>
 internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings, ImportTally tally, CancellationToken cancellation)
 {
+    /// <summary>A shorter list often changes completely.</summary>
+    private const int FewKeys = 10;
+
     private readonly DeleteGuard _guard = new(keyspace, settings.OverridesGuard, settings.HasAllRights, cancellation);
     private long _missing;
     private long _before;
@@ -18,6 +21,12 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
     /// <summary>If so, the puts are refused too. Their keys would count in the next run, which could then pass.</summary>
     /// <remarks>In binary fractions, 0.57 % of 10,000 keys would be less than 57.</remarks>
     public bool ExceedsOwnShare => _missing * 100 > (decimal?)settings.MaxDeletePercent * _before;
+
+    /// <summary>The deletions and the keys before them, if the job has no limit and deletes most keys, as a truncated input does.</summary>
+    public (long Deleted, long Before)? UnlimitedLoss =>
+        settings is { MaxDeletes: null, MaxDeletePercent: null, OverridesGuard: false } && _before >= FewKeys && _missing * 2 > _before
+            ? (_missing, _before)
+            : null;
 
     /// <summary>Keys that were added to the keyspace. The tally of a dry run counts rows that it does not write.</summary>
     public long Added => settings.IsDryRun ? 0 : tally[RowOutcome.Added];

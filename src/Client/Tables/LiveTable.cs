@@ -26,6 +26,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     private volatile TableState<T>? _state;
     private TaskCompletionSource _nextState = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
+    private volatile bool _hasWarnedOfGrain;
 
     // The watch and the waiters both bring the table further. They write the state, the signals and these under the lock.
     private readonly Lock _gate = new();
@@ -93,6 +94,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     public IDisposable OnChange(Action<TableChange<T>> listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
+        WarnIfOfGrain(listener);
         return OnChange(change =>
         {
             listener(change);
@@ -104,6 +106,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     public IDisposable OnChange(Func<TableChange<T>, Task> listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
+        WarnIfOfGrain(listener);
         var (subscription, progress) = (new Subscription(), new TableListener<T>(_state));
         _ = Detached.Run(() => NotifyAsync(listener, progress, subscription.Ended));
         return subscription;
@@ -172,6 +175,15 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         if (!IsLoaded)
         {
             throw NotLoaded(ended.IsCompleted ? "" : " To wait longer, raise its StartTimeout; to start without it, set Optional.");
+        }
+    }
+
+    private void WarnIfOfGrain(Delegate listener)
+    {
+        if (!_hasWarnedOfGrain && GrainListeners.FindGrain(listener) is { } grain)
+        {
+            _hasWarnedOfGrain = true;
+            _logger.ListenerUsesGrain(_follower.Name, grain);
         }
     }
 
