@@ -217,6 +217,12 @@ internal static class BackupCommands
                     place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access, ProgressOn(progress, run));
                 progress.Clear();
                 RestoredAccessReport.Write(run, access);
+                if (!access.IsCopy && then is { Revision: null, Time: null })
+                {
+                    run.Warn($"the restored hub drops all writes after revision {done.Revision}, even if a replica still has them. If a "
+                        + "replica has a higher revision, follow \"Recover from the loss of the hub majority\" in docs/backup.md first.");
+                }
+
                 if (run.Json)
                 {
                     run.WriteJson(json =>

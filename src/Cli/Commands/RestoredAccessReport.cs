@@ -45,6 +45,14 @@ internal static class RestoredAccessReport
     public static void Write(Invocation run, RestoredAccess access)
     {
         access.Problems.ForEach(problem => run.Errors.WriteLine($"qs: later revocations may be missing. Cannot use {problem}"));
+        if (!access.IsCopy && access.LockedOut.Count > 0)
+        {
+            run.Warn($"the restored hub will refuse the newest credentials of: {string.Join(", ", access.LockedOut)}. They were made after "
+                + "the restored revision. When the hub runs, give each application that you trust new credentials, "
+                + "with 'qs access key NAME' or, if its principal is missing, with 'qs access add'. "
+                + "Until then it cannot write, and gets no changes.");
+        }
+
         if (run.Json || access.Rows.Count + access.Kept.Count == 0)
         {
             return;

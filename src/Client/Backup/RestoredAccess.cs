@@ -28,6 +28,9 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
 
     public IReadOnlyList<PolicyChange> Kept { get; private set; } = [];
 
+    /// <summary>The principals that were added after the restored revision, or have got a key or a secret since.</summary>
+    public IReadOnlyList<string> LockedOut { get; private set; } = [];
+
     /// <summary>Revocations after this position are not known.</summary>
     public BackupPosition? KnownUntil { get; private set; }
 
@@ -77,6 +80,7 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
             }
         }
 
+        LockedOut = KeptRevocations.FindLockedOut(Rows, policies.RowsOf(KeptChanges.Revocations));
         Tables = IsCopy ? new Dictionary<string, string>() : policies.RowsOf(KeptChanges.Layouts);
         Layouts =
         [

@@ -65,6 +65,16 @@ internal static class KeptRevocations
         return converted;
     }
 
+    /// <summary>The names of the principals that were added after the restored revision, or have got a key or a secret since.</summary>
+    public static List<string> FindLockedOut(IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> latest) =>
+    [
+        .. from key in latest.Keys.Order(StringComparer.Ordinal)
+           where key.StartsWith(AccessRows.PrincipalPrefix, StringComparison.Ordinal)
+           let before = RuleOf(restored, key)
+           where RuleOf(latest, key) is { } after && (before is null || !after.Keys.All(before.Keys.Contains))
+           select key[AccessRows.PrincipalPrefix.Length..],
+    ];
+
     /// <summary>Null if there is no such row, or it is not a policy.</summary>
     public static AccessRule? RuleOf(IReadOnlyDictionary<string, string> rows, string key) =>
         rows.TryGetValue(key, out var value) && AccessRule.TryParse(Encoding.Latin1.GetBytes(value), out var rule, out _) ? rule : null;

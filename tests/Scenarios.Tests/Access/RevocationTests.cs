@@ -261,6 +261,27 @@ public sealed class RevocationTests : IAsyncLifetime
         Assert.Contains("quicksilver://prod/shop", await QsAsync("certificates", "revoked"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Restore_names_the_principals_whose_newest_credentials_it_drops()
+    {
+        await QsAsync("access", "add", "untouched", "--read", "flags");
+        await QsAsync("access", "add", "rotated", "--read", "flags");
+        await QsAsync("access", "add", "with-secret", "--read", "flags");
+        var backup = JsonSerializer.Deserialize<JsonElement>(await QsAsync("backup", PathOf("backup"), "--json"));
+        await QsAsync("access", "key", "rotated", "--only");
+        await QsAsync("access", "secret", "add", "with-secret");
+        await QsAsync("access", "add", "added", "--read", "flags");
+        await QsAsync("backup", PathOf("backup"));
+        string[] earlier = ["--at", $"{backup.GetProperty("revision")}"];
+
+        Assert.Contains("newest credentials of: added, rotated, with-secret.", await WarnAsync("early", earlier), StringComparison.Ordinal);
+        Assert.DoesNotContain("credentials", await WarnAsync("latest"), StringComparison.Ordinal);
+        Assert.DoesNotContain("credentials", await WarnAsync("copy", [.. earlier, "--copy"]), StringComparison.Ordinal);
+
+        async Task<string> WarnAsync(string data, params string[] options) =>
+            (await QsAsync(0, ["restore", PathOf("backup"), PathOf(data), .. options])).Errors;
+    }
+
     /// <summary>Real time, in which clients also read their files when the test says so.</summary>
     private sealed class ReloadClock : TimeProvider
     {

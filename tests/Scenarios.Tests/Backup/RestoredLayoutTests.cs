@@ -58,7 +58,8 @@ public sealed class RestoredLayoutTests : IDisposable
     private async Task<string> RestoreAsync(string data, params string[] options)
     {
         var run = await QsRun.StartAsync(["restore", Backup, _directory.Sub(data), .. options]);
-        Assert.Equal((0, ""), (run.ExitCode, run.Errors));
+        Assert.Equal(0, run.ExitCode);
+        Assert.Matches(options.Length == 0 ? "^qs: warning: the restored hub drops all writes after [^\n]*\n$" : "^$", run.Errors);
         return run.Output;
     }
 
