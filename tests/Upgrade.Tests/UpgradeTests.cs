@@ -135,6 +135,25 @@ public sealed class UpgradeTests
 
     /// <summary>Upgrades that somebody thinks better of, in any order, from every released build.</summary>
     [Fact(Explicit = true)]
+    public async Task The_feature_level_is_not_reported_as_raised_while_the_leader_is_old()
+    {
+        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
+        string[] hubs = [.. mixed.Cluster.Nodes.Hubs];
+        var (code, said) = await mixed.Cluster.HubAsync("hub-0", hubs, Stop, "upgrade");
+        Assert.True(code == 0 && said.Contains("upgrade its members first", StringComparison.Ordinal), said);
+
+        await mixed.Cluster.Nodes.StopAsync("hub-1", Stop);
+        mixed.Start("hub-1", null);
+        await mixed.Cluster.ReadyAsync(Stop);
+        (code, said) = await mixed.Cluster.HubAsync("hub-0", hubs, Stop, "transfer", "--to", "hub-0");
+        Assert.True(code == 0, said);
+
+        (code, said) = await mixed.Cluster.HubAsync("hub-0", hubs, Stop, "upgrade");
+        Assert.True(code == 1 && said.Contains("The leader 'hub-0' runs version", StringComparison.Ordinal), said);
+    }
+
+    [Fact(Explicit = true)]
     public async Task Nodes_are_upgraded_and_taken_back_in_any_order_and_no_call_fails()
     {
         var rounds = Soak.Rounds(3);

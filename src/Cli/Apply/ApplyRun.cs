@@ -54,6 +54,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var writer = new PlanWriter(plan, request.Note);
         await printer.PrintStepsAsync();
         await WarnOfSegmentsAsync(desired, plan);
+        await RecreatedKeys.WarnAsync(run, keyspace, plan);
         if (await FindRejectionAsync(keyspace, plan, writer.Parts.Count) is { } rejection)
         {
             printer.PrintOutcome(rejection.Outcome, "rejected", writer.Revision);

@@ -185,8 +185,28 @@ internal static class AccessCommands
             await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, next);
             next = await InLogTimeAsync(run, next);
-            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = rule.Keys });
+            AccessRule? old = null;
+            var code = await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = (old = rule).Keys });
+            if (code == ExitCodes.Ok && DroppedLimits(old!, next) is [_, ..] dropped)
+            {
+                run.Warn($"this command has also removed limits. To keep them, repeat it with {string.Join(' ', dropped)}");
+            }
+
+            return code;
         });
+    }
+
+    /// <summary>The options for the limits that a principal had, and that its new rights lack.</summary>
+    private static List<string> DroppedLimits(AccessRule old, AccessRule next)
+    {
+        (bool IsDropped, string Option)[] limits =
+        [
+            (old.Expires != LogTime.None && next.Expires == LogTime.None, "--expires DURATION"),
+            (old.MaxCalls is not null && next.MaxCalls is null, $"--max-calls {old.MaxCalls}"),
+            (old.MaxWrites is not null && next.MaxWrites is null, $"--max-writes {old.MaxWrites}"),
+            (old.Fresh is not null && next.Fresh is null, $"--fresh {(long?)old.Fresh?.TotalMilliseconds}ms"),
+        ];
+        return [.. limits.Where(limit => limit.IsDropped).Select(limit => limit.Option)];
     }
 
     private static Command Grant(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)

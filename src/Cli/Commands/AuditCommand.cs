@@ -38,17 +38,27 @@ internal static class AuditCommand
                 // Large values are not printed, and of those that were replaced long ago the parts are gone.
                 var options = new WatchOptions { Prefix = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), WithAuthors = true, WithLargeValues = false };
 
+                var (oldest, reachesBack) = (Revision.None, false);
+                void OnTruncated(Revision retained) => oldest = retained > oldest ? retained : oldest;
+
                 // Nodes of every version serve the watch, but it needs the right to read the values.
                 var entries = run.IsOfPrincipal || asked is null
-                    ? AuditPages.ReadAsync(run.Client, asked?.Name.Value, options.Prefix, first, from, run.Cancellation)
-                    : (await OpenAsync(run, asked, options)).Select(EntryOf);
+                    ? AuditPages.ReadAsync(run.Client, asked?.Name.Value, options.Prefix, first, from, OnTruncated, run.Cancellation)
+                    : (await OpenAsync(run, asked, options, OnTruncated)).Select(EntryOf);
                 await foreach (var changed in entries)
                 {
+                    reachesBack |= changed.CommittedAt < from;
                     if (changed.Revision >= first && changed.CommittedAt >= from && !(changed.Revision > last || changed.CommittedAt > end)
                         && IsBy(changed.Principal, parsed.GetValue(principal)))
                     {
                         Write(run, changed, withKeyspace: asked is null);
                     }
+                }
+
+                if (first < oldest && !reachesBack)
+                {
+                    run.Warn($"changes before revision {oldest} are no longer retained, so they are not listed. "
+                        + "If the audit trail is turned on, the logs of the nodes have them (docs/monitoring.md).");
                 }
 
                 return ExitCodes.Ok;
@@ -78,11 +88,12 @@ internal static class AuditCommand
     }
 
     /// <summary>For a staged keyspace, the changes of its writers before staging and since, without the hub's copies.</summary>
-    private static async Task<IAsyncEnumerable<WatchEvent.Changed>> OpenAsync(Invocation run, IKeyspace asked, WatchOptions options)
+    private static async Task<IAsyncEnumerable<WatchEvent.Changed>> OpenAsync(
+        Invocation run, IKeyspace asked, WatchOptions options, Action<Revision> onTruncated)
     {
         if (await StagedPast.FindAsync(run.Client, asked.Name.Value, run.Cancellation) is not { } staged)
         {
-            return ReadAsync(asked, options, run.Cancellation);
+            return ReadAsync(asked, options, onTruncated, run.Cancellation);
         }
 
         try
@@ -93,16 +104,18 @@ internal static class AuditCommand
         catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e))
         {
             run.Warn($"Keyspace '{staged.Name}' is staged, and these are the changes of only one of its copies. {e.Message}");
-            return ReadAsync(asked, options, run.Cancellation);
+            return ReadAsync(asked, options, onTruncated, run.Cancellation);
         }
 
-        return ReadAsync(staged.Stable, options, run.Cancellation).TakeWhile(changed => changed.Revision < staged.Since).Concat(
-            ReadAsync(staged.Next, options, run.Cancellation).SkipWhile((changed, stop) => staged.WasFillingAsync(changed.Revision, stop)));
+        var before = ReadAsync(staged.Stable, options, onTruncated, run.Cancellation).TakeWhile(changed => changed.Revision < staged.Since);
+        var since = ReadAsync(staged.Next, options, onTruncated, run.Cancellation);
+        return before.Concat(since.SkipWhile((changed, stop) => staged.WasFillingAsync(changed.Revision, stop)));
     }
 
     /// <summary>All changes that are retained, up to now.</summary>
     private static async IAsyncEnumerable<WatchEvent.Changed> ReadAsync(
-        IKeyspace keyspace, WatchOptions options, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation)
+        IKeyspace keyspace, WatchOptions options, Action<Revision> onTruncated,
+        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation)
     {
         WatchCursor? end = null;
         var from = options;
@@ -120,6 +133,7 @@ internal static class AuditCommand
                 }
                 else if (told is WatchEvent.TooOld old)
                 {
+                    onTruncated(old.Oldest);
                     from = options with { From = told.Cursor with { Position = told.Cursor.Position with { Revision = new(old.Oldest.Value - 1) } } };
                     isRestarted = true;
                 }

@@ -4,6 +4,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Flags;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -42,11 +43,21 @@ internal static class FlagDeleteCommand
             }
 
             var options = new WriteOptions { OverrideGuard = parsed.GetValue(overrideGuard) };
-            return await target.ReportAsync(
-                await target.Keyspace.DeleteAsync(stored.Key, options, run.Cancellation), NamedFlag.Shown($"deleted {stored.Name}"),
-                new WrittenKey(stored.Key, Exists: false));
+            var result = await target.Keyspace.DeleteAsync(stored.Key, options, run.Cancellation);
+            if (result.Status == CommitStatus.Committed && IsOnNowOrLater(stored.Read(), run.Time.GetUtcNow()))
+            {
+                var key = $"{stored.Key}".Replace("'", @"'\''", StringComparison.Ordinal);
+                run.Warn(NamedFlag.Shown($"the flag '{stored.Name}' was on, so an application that still asks for it loses the feature. "
+                    + "An undo brings it back, but also resets each other key that starts with the same text. "
+                    + $"For a preview, run: qs undo {target.Keyspace.Name} '{key}' --to {result.Revision.Value - 1}"));
+            }
+
+            return await target.ReportAsync(result, NamedFlag.Shown($"deleted {stored.Name}"), new WrittenKey(stored.Key, Exists: false));
         });
     }
+
+    private static bool IsOnNowOrLater(Flag flag, DateTimeOffset now) => flag.IsEnabled
+        && FlagDescription.Of(flag, now, TimeZoneInfo.Utc) is not { State: "on", IsForSome: false, Later: [] };
 
     private static void CheckUse(Invocation run, SegmentUse use, string segment, bool isForced)
     {

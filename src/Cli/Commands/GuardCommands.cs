@@ -57,6 +57,7 @@ internal static class GuardCommands
                     await run.Errors.WriteLineAsync($"qs: warning: {ignored}.");
                 }
 
+                await GuardNotices.WarnOfDroppedAsync(run, name, rule);
                 if (!parsed.GetValue(yes))
                 {
                     return await PreviewAsync(run, name, rule);

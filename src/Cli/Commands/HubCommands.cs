@@ -171,7 +171,9 @@ internal static class HubCommands
         async (_, run) =>
         {
             await using var administrator = run.HubAdministrator;
-            if (await administrator.UpgradeAsync(Longer(run.Deadline), run.Cancellation) is { } refusal)
+            var refusal = await administrator.UpgradeAsync(Longer(run.Deadline), run.Cancellation);
+            refusal ??= await UpgradeCheck.FindOldLeaderAsync(run);
+            if (refusal is not null)
             {
                 return await RefuseAsync(run, refusal);
             }
@@ -185,6 +187,7 @@ internal static class HubCommands
                 run.WriteLine("the hub is upgraded");
             }
 
+            await GuardNotices.WarnOfOldJobsAsync(run);
             return ExitCodes.Ok;
         });
 

@@ -108,7 +108,12 @@ internal static class UndoCommand
 
     private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan, int expired)
     {
-        await WarnAsync(run, plan);
+        if (await WarnAsync(run, plan) && plan.Steps.Count == 0)
+        {
+            await run.Errors.WriteLineAsync(UndoSummary.OfPreview(plan));
+            return ExitCodes.Ok;
+        }
+
         var put = plan.Steps.Count(step => step.Version is not null);
         await run.Errors.WriteLineAsync(run.ForErrors(
             plain: UndoSummary.OfPreview(plan, expired),
@@ -169,7 +174,30 @@ internal static class UndoCommand
     }
 
     /// <summary>Says what does not come back; false where all does.</summary>
-    private static Task<bool> WarnAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
+    private static async Task<bool> WarnAsync(Invocation run, UndoPlan plan)
+    {
+        // If the change log is complete, only the caller's rights can hide a part of the history.
+        var hasLost = await (plan.RetainedFrom.Value <= 1 ? NameHiddenKeysAsync(run, plan) : NameLostKeysAsync(run, plan));
+        if (hasLost && !run.HasAllRights)
+        {
+            await run.Errors.WriteLineAsync("qs: If your rights are limited, you also see no history from before you got them. "
+                + "In that case, an administrator may be able to restore these keys.");
+        }
+
+        return hasLost;
+    }
+
+    private static Task<bool> NameHiddenKeysAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
+        run, plan.Lost,
+        key => run.ForErrors(
+            plain: $"'{key}' cannot be restored: you may not read its earlier history.",
+            released: $"'{key}' stays as it is: you may not read its earlier history."),
+        "so do", plan.LostPrefixes,
+        prefix => run.ForErrors(
+            plain: $"All keys with the prefix '{prefix}' were deleted. Those whose history you may not read cannot be restored.",
+            released: $"all keys with '{prefix}' were deleted. Those whose history you may not read do not come back."));
+
+    private static Task<bool> NameLostKeysAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
         run, plan.Lost,
         key => run.ForErrors(
             plain: $"'{key}' cannot be restored: its history before revision {plan.RetainedFrom} is no longer retained.",

@@ -22,6 +22,23 @@ public sealed class AuditTests(AgedCluster aged)
 
     private string Hub => Cluster.Leader ?? Cluster.Hubs[0];
 
+    [Theory]
+    [InlineData("old-follow", true)]
+    [InlineData("old-follow --since 30d", true)]
+    [InlineData("old-follow --since 1", true)]
+    [InlineData("old-follow --since NOW", false)]
+    [InlineData("--since 30d", true)]
+    [InlineData("--since NOW", false)]
+    public async Task Audit_of_qs_says_if_it_cannot_reach_back_as_far_as_it_was_asked(string options, bool warns)
+    {
+        var now = $"{Cluster[Hub].Status.Position.Revision}";
+
+        var run = await Cluster.QsAsync("eu", ["audit", .. options.Replace("NOW", now, StringComparison.Ordinal).Split(' ')]);
+
+        Assert.True(run.ExitCode == 0, run.Errors);
+        Assert.Equal(warns, run.Errors.Contains("are no longer retained, so they are not listed", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Changes_of_all_keyspaces_come_the_newest_first_over_every_protocol()
     {

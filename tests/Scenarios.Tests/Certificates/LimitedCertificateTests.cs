@@ -67,6 +67,60 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
         Assert.Contains("Name a hub node in --gateway", refusal, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("own/dashboard", HttpStatusCode.OK)]
+    [InlineData("k", HttpStatusCode.Forbidden)]
+    public async Task A_dashboard_writes_through_a_region_with_the_rights_of_its_certificate(string key, HttpStatusCode expected)
+    {
+        var user = Dashboard.DashboardUser.Create("ada");
+        var options = new Dashboard.DashboardOptions
+        {
+            Gateways = { limited.Cluster.Gateway("eu") }, Certificate = limited.CertificateOf("writer"), MayWrite = true, Users = { user },
+        };
+        await using var server = await Dashboard.DashboardServer.StartAsync(options, new(IPAddress.Loopback, 0), Stop);
+        using var http = new HttpClient { BaseAddress = server.Address, DefaultRequestHeaders = { { "X-Quicksilver-Dashboard", "1" } } };
+        using var ticket = new StringContent($$"""{"ticket":"{{server.AddressOf(user).Fragment[1..]}}"}""");
+        (await http.PostAsync(new Uri("/signin", UriKind.Relative), ticket, Stop)).EnsureSuccessStatusCode();
+        using var write = new HttpRequestMessage(HttpMethod.Put, $"/v1/flags/{key}") { Content = new StringContent("v") };
+        write.Headers.Add("If-None-Match", "*");
+
+        using var answer = await http.SendAsync(write, Stop);
+
+        Assert.Equal(expected, answer.StatusCode);
+        Assert.DoesNotContain("region.eu", await answer.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_undo_by_a_new_principal_names_its_rights_as_a_cause()
+    {
+        await limited.QsAsync("keyspace", "create", "undone");
+        await limited.QsAsync("put", "undone", "old", "v");
+        await File.WriteAllTextAsync(limited.PathOf("late.key"), await limited.QsAsync("access", "add", "late", "--read", "undone"));
+        var before = $"{Hub.Position.Revision}";
+        await limited.QsAsync("put", "undone", "old", "changed");
+        await limited.Cluster.LevelAsync("us", Stop);
+
+        var said = await AssertQsAsync(0, "--credentials", limited.PathOf("late.key"), "undo", "undone", "old", "--to", before);
+
+        Assert.Contains("an administrator may be able to restore these keys", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("nothing to undo", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("no longer retained", said, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task New_guards_of_a_principal_that_cannot_read_the_old_ones_come_with_a_warning()
+    {
+        await limited.QsAsync("keyspace", "create", "guarded");
+        await limited.QsAsync("guard", "set", "guarded", "--deletes", "10%", "--yes");
+        var credentials = await limited.QsAsync("access", "add", "keeper", "--manage", "guarded", "--write", "quicksilver.guards");
+        await File.WriteAllTextAsync(limited.PathOf("keeper.key"), credentials);
+        await limited.Cluster.LevelAsync("us", Stop);
+
+        var said = await AssertQsAsync(0, "--credentials", limited.PathOf("keeper.key"), "guard", "set", "guarded", "--not-empty", "--yes");
+
+        Assert.Contains("replaces all guards of guarded", said, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_write_without_a_token_needs_the_right_of_its_first_region_and_not_of_a_tier()
     {
