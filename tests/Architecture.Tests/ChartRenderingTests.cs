@@ -149,6 +149,17 @@ public sealed class ChartRenderingTests
         Assert.Equal(warns, text.Contains("WARNING: This release does not limit certificates", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("backup.enabled=false", true)]
+    [InlineData("backup.enabled=true,backup.url=s3://bucket/a", false)]
+    [InlineData(Joined, false)]
+    public async Task Helm_warns_of_a_hub_without_backups(string values, bool warns)
+    {
+        var (code, text) = await HelmAsync("install", "a", Chart, "--dry-run=client", "--set", $"image.repository=r,{values}");
+        Assert.True(code == 0, text);
+        Assert.Equal(warns, text.Contains("WARNING: This release makes no backups", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Each_length_of_a_release_name_gives_valid_names_or_asks_for_a_prefix()
     {

@@ -23,7 +23,7 @@ internal static class MachinePlanner
     {
         if (set.Spec.Machines == Machines.Shared)
         {
-            return [];
+            return WarnOfOneMachine(set);
         }
 
         var (mark, machines) = (MarkOf(set), MachinesOf(set));
@@ -45,6 +45,19 @@ internal static class MachinePlanner
         }
 
         return steps;
+    }
+
+    /// <summary>Replicas only prefer separate machines, and Kubernetes does not move them apart again after a drain.</summary>
+    private static List<Step> WarnOfOneMachine(NodeSet set)
+    {
+        if (set.Spec.Role != SetRole.Replicas || MachinesOf(set) is not [var pods] || pods.Count() < Math.Max(set.Replicas, 2))
+        {
+            return [];
+        }
+
+        var text = $"All pods of {set.Spec.Name} run on the machine {pods.Key}, and would fail together. "
+            + "When another machine is available, delete one of these pods.";
+        return [new Step.Warn(text)];
     }
 
     private static List<IGrouping<string?, Pod>> MachinesOf(NodeSet set) =>

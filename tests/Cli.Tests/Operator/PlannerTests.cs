@@ -173,6 +173,23 @@ public sealed class PlannerTests
         Assert.Equal(5, On("abcab", "3").Count(step => step is Step.Mark { Value: null }));
     }
 
+    [Theory]
+    [InlineData("aa", true)]
+    [InlineData("aaa", true)]
+    [InlineData("a", false)]
+    [InlineData("ab", false)]
+    [InlineData("aab", false)]
+    public void Region_whose_replicas_all_share_one_machine_gets_a_warning(string machines, bool warns)
+    {
+        var spec = new SetSpec("eu", "eu", SetRole.Replicas);
+        var pods = machines.Select((machine, at) => new Pod(spec.NodeAt(at), "") { Machine = $"{machine}" });
+
+        var steps = MachinePlanner.Next(new(spec, machines.Length, [.. pods])).Cast<Step.Warn>().ToList();
+
+        Assert.Equal(warns ? 1 : 0, steps.Count);
+        Assert.All(steps, step => Assert.StartsWith("All pods of eu run on the machine a", step.Text, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Members_that_have_been_apart_are_kept_apart_after_all_their_pods_were_replaced()
     {
