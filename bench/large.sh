@@ -36,7 +36,7 @@ memory "with large values"
 # An idle node flushes its memtables within two checks of the retention. Those bytes count too.
 sleep 22
 count=$(grep -o '"count":[0-9]*' "$directory/puts" | cut -d: -f2)
-echo "Bytes written per byte of $count values (goals: 6.2 on a hub member, 4.2 on a replica):"
+echo "Bytes written per byte of $count values:"
 for node in "${nodes[@]}"; do
     awk -v node="$node" -v bytes="$(($(written "$node") - before[$node]))" -v put="$((count * value))" 'BEGIN { printf "  %-6s %.2f\n", node, bytes / put }'
 done
@@ -47,5 +47,5 @@ for key in $(qs scan large --keys-only | awk 'NR % 4 != 1'); do qs delete large 
 
 # The hub deletes the parts of a value after ten to twelve minutes, and the nodes then need two more.
 sleep 840
-echo "Disk with $(((count + 3) / 4 * value >> 20)) MiB of live values (goal: data at most twice that):"
+echo "Disk with $(((count + 3) / 4 * value >> 20)) MiB of live values:"
 qs status --disk

@@ -65,7 +65,7 @@ done
 for keyspace in plain staged; do
     awk '{ print $1 / $2, $2 }' "$directory/$keyspace.rates" | sort -n | awk -v text=$keyspace '
         { r[NR] = $1; rate += 2 * $2 }
-        END { printf "Gets, %s, this to other: %.3f (%.2f to %.2f; goal: 0.95) of %d/s\n", text, r[int((NR + 1) / 2)], r[1], r[NR], rate / NR }'
+        END { printf "Gets, %s, this to other: %.3f (%.2f to %.2f) of %d/s\n", text, r[int((NR + 1) / 2)], r[1], r[NR], rate / NR }'
 done
 
 # In the first round the nodes still compile.

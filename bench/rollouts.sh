@@ -64,7 +64,7 @@ gets() {
 compare() {
     paste "$directory/$1.rates" "$directory/$2.rates" | awk '{ print $1 / $2, $2 }' | sort -n | awk -v text="$3" '
         { r[NR] = $1; rate += $2 }
-        END { printf "HTTP gets, %s: %.3f (%.2f to %.2f; goal: 0.97) of %d/s\n", text, r[int((NR + 1) / 2)], r[int(NR / 4) + 1],
+        END { printf "HTTP gets, %s: %.3f (%.2f to %.2f) of %d/s\n", text, r[int((NR + 1) / 2)], r[int(NR / 4) + 1],
             r[NR - int(NR / 4)], rate / NR }'
 }
 

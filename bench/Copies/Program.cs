@@ -41,7 +41,7 @@ root.SetAction(async (parsed, stop) =>
             var (first, cpu) = (await nodes.MetricAsync("eu-0", "quicksilver_revision", stop), nodes.Cpu("eu-0"));
             var end = await nodes.WaitAsync("eu-0", "quicksilver_revision", nodes.Revision, stop);
             var elapsed = time.GetElapsedTime(begin, end);
-            Console.WriteLine(Text($"catch-up on one core: {nodes.Revision - first:0} records of 100 bytes in {elapsed.TotalSeconds:0.0} s: {(nodes.Revision - first) / elapsed.TotalSeconds:0} records/s, {(nodes.Cpu("eu-0") - cpu) / elapsed:0.00} of the core (goal 150,000)"));
+            Console.WriteLine(Text($"catch-up on one core: {nodes.Revision - first:0} records of 100 bytes in {elapsed.TotalSeconds:0.0} s: {(nodes.Revision - first) / elapsed.TotalSeconds:0} records/s, {(nodes.Cpu("eu-0") - cpu) / elapsed:0.00} of the core"));
             await nodes.StopAsync("eu-0", stop);
 
             await nodes.WriteAsync(parsed.GetValue(rows), 100, stop);
@@ -52,8 +52,8 @@ root.SetAction(async (parsed, stop) =>
             var level = nodes.WaitAsync("us-0", "quicksilver_full_copies", 1, stop);
             var busy = await nodes.ReadsAsync(1_000, parsed.GetValue(rows), level, stop);
             elapsed = time.GetElapsedTime(start, await level);
-            Console.WriteLine(Text($"a new region: {nodes.ReceivedMiB("us-0")} MiB of rows and log in {elapsed.TotalSeconds:0.0} s, its start and the check included: {nodes.ReceivedMiB("us-0") * 1.048576 / elapsed.TotalSeconds:0} MB/s (goal 60)"));
-            Console.WriteLine(Text($"1,000 reads/s at the source, p50 and p99 ms: idle {idle.P50:0.00} {idle.P99:0.00}, meanwhile {busy.P50:0.00} {busy.P99:0.00} (goal: p99 at most twice)"));
+            Console.WriteLine(Text($"a new region: {nodes.ReceivedMiB("us-0")} MiB of rows and log in {elapsed.TotalSeconds:0.0} s, its start and the check included: {nodes.ReceivedMiB("us-0") * 1.048576 / elapsed.TotalSeconds:0} MB/s"));
+            Console.WriteLine(Text($"1,000 reads/s at the source, p50 and p99 ms: idle {idle.P50:0.00} {idle.P99:0.00}, meanwhile {busy.P50:0.00} {busy.P99:0.00}"));
         }
 
         if (parsed.GetValue(only) == "one")

@@ -33,8 +33,8 @@ root.SetAction(async (parsed, stop) =>
             Console.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"stop {round}: longest call {stops[^1].TotalSeconds:0.00} s"));
         }
 
-        Say("killed, to the first acknowledged write that began after it", kills, afterKills, "goals: median at most 0.8 s, maximum 5 s");
-        Say("stopped, longest call meanwhile", stops, hub.Failed - afterKills, "goals: median at most 0.3 s, no failed call");
+        Say("killed, to the first acknowledged write that began after it", kills, afterKills);
+        Say("stopped, longest call meanwhile", stops, hub.Failed - afterKills);
         return hub.Failed > 0 ? 1 : 0;
     }
     finally
@@ -44,10 +44,10 @@ root.SetAction(async (parsed, stop) =>
 });
 return await root.Parse(args).InvokeAsync();
 
-static void Say(string what, List<TimeSpan> times, long failed, string goals)
+static void Say(string what, List<TimeSpan> times, long failed)
 {
     times.Sort();
     Console.WriteLine(string.Create(
         CultureInfo.InvariantCulture,
-        $"{what}: {times.Count} times, median {times[times.Count / 2].TotalSeconds:0.00} s, maximum {times[^1].TotalSeconds:0.00} s, {failed} failed calls ({goals})"));
+        $"{what}: {times.Count} times, median {times[times.Count / 2].TotalSeconds:0.00} s, maximum {times[^1].TotalSeconds:0.00} s, {failed} failed calls"));
 }

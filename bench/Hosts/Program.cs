@@ -27,7 +27,7 @@ root.SetAction(async (parsed, stop) =>
     if (parsed.GetValue(killSwitch))
     {
         (await new KillSwitch(cluster, !parsed.GetValue(oneNode), stop).MeasureAsync(count))
-            .Print("From the acknowledgement to the last application (goal: median 0.25 s, maximum 1 s; 40 s is the limit of a round)");
+            .Print("From the acknowledgement to the last application (40 s is the limit of a round)");
         return 0;
     }
 
@@ -35,23 +35,23 @@ root.SetAction(async (parsed, stop) =>
     if (parsed.GetValue(reads))
     {
         (await SilentConnections.OfLostHostAsync(cluster, count, stop))
-            .Print("First of two gateways silent, longest pause of reads (goal: 0.1 s)");
-        Console.WriteLine("Gets with a second node, to gets without (goal: 0.95)");
+            .Print("First of two gateways silent, longest pause of reads");
+        Console.WriteLine("Gets with a second node, to gets without");
         await HealthyGets.MeasureAsync(cluster, stop);
         return 0;
     }
 
     if (parsed.GetValue(restarts))
     {
-        Console.WriteLine("Gets during a rolling restart (goal: 3 times the idle p99, and no failure)");
+        Console.WriteLine("Gets during a rolling restart");
         await new RollingRestart(parsed.GetValue(keys)).MeasureAsync(cluster, count, stop);
         return 0;
     }
 
     (await DroppedLeader.MeasureAsync(cluster, count, stop))
-        .Print("Host of the leader dropped, longest pause of writes (goal: 4 s through regions)");
+        .Print("Host of the leader dropped, longest pause of writes");
     (await SilentConnections.OfOneAddressAsync(cluster, count, stop))
-        .Print("Open connections silent, new ones work, longest pause of reads (goal: 10 s)");
+        .Print("Open connections silent, new ones work, longest pause of reads");
     return 0;
 });
 return await root.Parse(args).InvokeAsync();

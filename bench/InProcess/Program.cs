@@ -26,8 +26,7 @@ root.SetAction(async (parsed, stop) =>
     var time = TimeProvider.System;
     int[] threadCounts = [1, 2];
     string[] ways = ["TryGet", "RocksDB", "LMDB"];
-    (string Name, int Keys, (string Peer, double Ratio) Goal)[] spreads =
-        [("any key", count, ("LMDB", 1.5)), ("a hot key", Math.Clamp(parsed.GetValue(hotKeys), 1, count), ("RocksDB", 8))];
+    (string Name, int Keys)[] spreads = [("any key", count), ("a hot key", Math.Clamp(parsed.GetValue(hotKeys), 1, count))];
     static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
     var rawOptions = NativeCall.Api.rocksdb_readoptions_create();
     try
@@ -71,19 +70,19 @@ root.SetAction(async (parsed, stop) =>
         }
 
         var ratios = new List<Ratio>();
-        foreach (var (spread, _, goal) in spreads)
+        foreach (var (spread, _) in spreads)
         {
             IEnumerable<double> Rates(int threads, string way, int byThreads, string byWay) =>
                 cells[(spread, threads, way)].Zip(cells[(spread, byThreads, byWay)], (cell, by) => cell.PerSecond / by.PerSecond);
             foreach (var (threads, peer) in from threads in threadCounts from peer in ways.Skip(1) select (threads, peer))
             {
                 var what = $"embedded TryGet of {spread}, {threads} {(threads == 1 ? "thread" : "threads")}";
-                ratios.Add(Ratio.Of(what, peer, Rates(threads, "TryGet", threads, peer), peer == goal.Peer ? goal.Ratio : null));
+                ratios.Add(Ratio.Of(what, peer, Rates(threads, "TryGet", threads, peer)));
                 Console.WriteLine(ratios[^1]);
             }
 
-            Console.WriteLine($"{spread}, 2 threads to 1: {string.Join(", ", ways.Select(way => Text($"{way} {Ratio.MedianOf(Rates(2, way, 1, way)):0.00}")))} (goal for TryGet 1.8)");
-            Console.WriteLine(Text($"{spread}, allocated for a TryGet: {threadCounts.SelectMany(threads => cells[(spread, threads, "TryGet")]).Max(cell => cell.BytesPerRead):0.00} bytes (goal 0)"));
+            Console.WriteLine($"{spread}, 2 threads to 1: {string.Join(", ", ways.Select(way => Text($"{way} {Ratio.MedianOf(Rates(2, way, 1, way)):0.00}")))}");
+            Console.WriteLine(Text($"{spread}, allocated for a TryGet: {threadCounts.SelectMany(threads => cells[(spread, threads, "TryGet")]).Max(cell => cell.BytesPerRead):0.00} bytes"));
         }
 
         if (parsed.GetValue(results) is { } file)

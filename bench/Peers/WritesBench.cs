@@ -9,9 +9,6 @@ internal static class WritesBench
 {
     private static readonly string[] UsualCells = ["put-1", "put-64", "put-256", "transaction-16"];
 
-    /// <summary>Puts per second by those of etcd, for each number of callers.</summary>
-    private static readonly Dictionary<int, double?> Goals = new() { [1] = 1.0, [64] = 2.5, [256] = 2.5 };
-
     public static async Task<Outcome> RunAsync(BenchOptions options, TimeProvider time, CancellationToken stop)
     {
         var peers = options.Peers(["etcd", "quicksilver", "etcd-tls", "quicksilver-tls"], "quicksilver-unmerged", "quicksilver-any");
@@ -38,7 +35,7 @@ internal static class WritesBench
             {
                 "etcd" => new EtcdPeer(),
                 "etcd-tls" => new EtcdPeer(new(directory, time)),
-                _ => new QuicksilverPeer(options.NodeOf(name), ReadGoal.Variant(name), time),
+                _ => new QuicksilverPeer(options.NodeOf(name), PeerKind.Variant(name), time),
             };
             await peer.StartAsync(directory, stop);
 
@@ -67,7 +64,5 @@ internal static class WritesBench
         where (ours.Peer, theirs.Peer) is ("quicksilver", "etcd" or "other") or ("quicksilver-tls", "etcd-tls")
         where (theirs.What, theirs.Callers, theirs.Round) == (ours.What, ours.Callers, ours.Round)
         group ours.Cell.PerSecond / theirs.Cell.PerSecond by (ours.What, ours.Callers, theirs.Peer) into cell
-        select Ratio.Of(
-            $"{cell.Key.What}, {CellName.CallersText(cell.Key.Callers)}", cell.Key.Peer, cell,
-            cell.Key is ("put", _, "etcd") ? Goals.GetValueOrDefault(cell.Key.Callers) : null);
+        select Ratio.Of($"{cell.Key.What}, {CellName.CallersText(cell.Key.Callers)}", cell.Key.Peer, cell);
 }

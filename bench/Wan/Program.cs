@@ -30,7 +30,7 @@ root.SetAction(async (parsed, stop) =>
         var measured = await tiers.RunAsync(parsed.GetValue(rate), TimeSpan.FromSeconds(parsed.GetValue(seconds)), stop);
         string Ms(double value) => value.ToString("0.0", CultureInfo.InvariantCulture);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"one-way delay {oneWay.TotalMilliseconds} ms, {measured.Puts / measured.Elapsed.TotalSeconds:0} puts/s acknowledged, JSON values of about {measured.ValueBytes} bytes"));
-        Console.WriteLine($"acknowledged at the hub -> visible, milliseconds (goals: p50 at most {Ms((1.25 * oneWay.TotalMilliseconds) + 5)} and p99 250 in the region, p99 400 three tiers down)");
+        Console.WriteLine("acknowledged at the hub -> visible, milliseconds");
         foreach (var (name, times) in measured.Visible)
         {
             Console.WriteLine($"  {name,-6} count {times.TotalCount,6}  p50 {Ms(times.GetValueAtPercentile(50) / 1e3),7}  p90 {Ms(times.GetValueAtPercentile(90) / 1e3),7}  p99 {Ms(times.GetValueAtPercentile(99) / 1e3),7}  max {Ms(times.GetValueAtPercentile(100) / 1e3),7}");
@@ -38,7 +38,7 @@ root.SetAction(async (parsed, stop) =>
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"records to one child: {measured.RawBytes / (double)measured.Records:0} bytes each as stored, {measured.SentBytes / (double)measured.Records:0} as sent: {measured.RawBytes / (double)measured.SentBytes:0.00} times smaller (goal 2.5)"));
+            $"records to one child: {measured.RawBytes / (double)measured.Records:0} bytes each as stored, {measured.SentBytes / (double)measured.Records:0} as sent: {measured.RawBytes / (double)measured.SentBytes:0.00} times smaller"));
         if (tiers.Packets is { Of: > 0 } packets)
         {
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{packets.Lost} of {packets.Of} packets were lost"));
@@ -46,7 +46,7 @@ root.SetAction(async (parsed, stop) =>
         }
 
         var bytes = await tiers.BytesOfOneChangeAsync(100, stop);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"one change of 100 random bytes: {bytes:0} bytes to a child (goal 600)"));
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"one change of 100 random bytes: {bytes:0} bytes to a child"));
 
         const int LargeBytes = 25 * 1024 * 1024;
         const int LineBytes = 12_500_000;

@@ -53,7 +53,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
         var near = await run(false);
         Set(isFar: true);
         var far = await run(true);
-        Console.WriteLine($"{job}: near {near:0.0} s, far {far:0.0} s, ratio {far / near:0.00} (goal 1.5)");
+        Console.WriteLine($"{job}: near {near:0.0} s, far {far:0.0} s, ratio {far / near:0.00}");
     }
 
     private string WriteFile(long first, long count)
@@ -82,7 +82,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
         var beside = await TimeAsync(async () => busy = await cluster.LatencyAsync(250, PutAsync, cluster.QsAsync(["import", Keyspace, file])));
         Console.WriteLine(
             $"250 puts/s, p50 and p99 ms: idle {idle.P50:0.0} {idle.P99:0.0}, "
-            + $"beside an import of {part / beside:N0} keys/s {busy.P50:0.0} {busy.P99:0.0}, ratio of p99 {busy.P99 / idle.P99:0.0} (goal 3)");
+            + $"beside an import of {part / beside:N0} keys/s {busy.P50:0.0} {busy.P99:0.0}, ratio of p99 {busy.P99 / idle.P99:0.0}");
 
         await CompareAsync($"import of {part:N0} keys", isFar =>
         {
@@ -174,6 +174,6 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
         }
 
         await running;
-        Console.WriteLine($"{job} at three quarters: {((link.BytesToClients - before) / (double)bytes) - 1:0.00} of the bytes repeated (goal 0.1)");
+        Console.WriteLine($"{job} at three quarters: {((link.BytesToClients - before) / (double)bytes) - 1:0.00} of the bytes repeated");
     }
 }

@@ -27,7 +27,7 @@ internal static class ScaleBench
         {
             var (count, roundTrip) = (parsed.GetValue(keys), TimeSpan.FromMilliseconds(parsed.GetValue(delay)));
             var rate = FarJobs.ApplyRate(Path.Combine(data, "store"), 2 * count / 5);
-            Console.WriteLine($"the store alone applies {rate:N0} keys/s (goal for an import: 0.6 of it)");
+            Console.WriteLine($"the store alone applies {rate:N0} keys/s");
             foreach (var checkout in new[] { Repository.PathOf(), parsed.GetValue(earlier) }.OfType<string>())
             {
                 Console.WriteLine($"\n{checkout}");

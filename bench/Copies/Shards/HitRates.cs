@@ -16,10 +16,10 @@ internal sealed class HitRates : IValueSources
 
     private static readonly Workload[] Workloads =
     [
-        new("large site: 20 % in use", CacheShare: 0.25, InUse: 0.2, NewKeyEvery: 214, WriteEvery: 0, WarmUp: 5, Design: 97.7),
-        new("Zipf over all keys, 1 % writes", CacheShare: 0.1, InUse: 1, NewKeyEvery: 0, WriteEvery: 100, WarmUp: 1, Design: 74.5),
-        new("large site: 20 % in use", CacheShare: 0.1, InUse: 0.2, NewKeyEvery: 214, WriteEvery: 0, WarmUp: 2, Design: 89.3),
-        new("small site: 1 % in use", CacheShare: 0.1, InUse: 0.01, NewKeyEvery: 4_300, WriteEvery: 0, WarmUp: 0.5, Design: 99.9),
+        new("large site: 20 % in use", CacheShare: 0.25, InUse: 0.2, NewKeyEvery: 214, WriteEvery: 0, WarmUp: 5),
+        new("Zipf over all keys, 1 % writes", CacheShare: 0.1, InUse: 1, NewKeyEvery: 0, WriteEvery: 100, WarmUp: 1),
+        new("large site: 20 % in use", CacheShare: 0.1, InUse: 0.2, NewKeyEvery: 214, WriteEvery: 0, WarmUp: 2),
+        new("small site: 1 % in use", CacheShare: 0.1, InUse: 0.01, NewKeyEvery: 4_300, WriteEvery: 0, WarmUp: 0.5),
     ];
 
     private readonly NodeStore _store;
@@ -32,8 +32,7 @@ internal sealed class HitRates : IValueSources
     /// <param name="NewKeyEvery">After so many reads a key that is not in use takes the place of a random one; 0 for never.</param>
     /// <param name="WriteEvery">After so many reads a key is written, which is chosen as for a read; 0 for never.</param>
     /// <param name="WarmUp">Reads before those that count, in multiples of the number of values.</param>
-    /// <param name="Design">The hit rate of a simulation of the same cache, %.</param>
-    private sealed record Workload(string Name, double CacheShare, double InUse, int NewKeyEvery, int WriteEvery, double WarmUp, double Design);
+    private sealed record Workload(string Name, double CacheShare, double InUse, int NewKeyEvery, int WriteEvery, double WarmUp);
 
     private HitRates(NodeStore store, KeyspaceId keyspace, int count)
     {
@@ -59,7 +58,7 @@ internal sealed class HitRates : IValueSources
             });
             var (first, second) = await new HitRates(store, nodes.KeyspaceId, nodes.Values.Count).RunAsync(workload, nodes.Values, token);
             Console.WriteLine(
-                $"  {workload.Name,-31} cache {100 * workload.CacheShare:0} %: {(first + second) / 2,5:0.0} % hits (goal: within 2 points of {workload.Design}); "
+                $"  {workload.Name,-31} cache {100 * workload.CacheShare:0} %: {(first + second) / 2,5:0.0} % hits; "
                 + $"halves {first:0.0} and {second:0.0}, after {workload.WarmUp * nodes.Values.Count:N0} reads");
         });
     }

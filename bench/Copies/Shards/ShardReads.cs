@@ -49,7 +49,7 @@ internal sealed class ShardReads(ShardedNodes nodes, TimeSpan round, TimeProvide
             });
         }
 
-        Console.WriteLine($"  upstream calls of the region for {Gets:N0} absent keys each at the edge and at an owner: {await UpstreamCallsAsync() - before} (goal 0); for all reads before: {before} (goal 0)");
+        Console.WriteLine($"  upstream calls of the region for {Gets:N0} absent keys each at the edge and at an owner: {await UpstreamCallsAsync() - before}; for all reads before: {before}");
     }
 
     private async Task<double> UpstreamCallsAsync() =>
@@ -63,7 +63,7 @@ internal sealed class ShardReads(ShardedNodes nodes, TimeSpan round, TimeProvide
         var (miss, local) = await PairsAsync(Rounds * round);
         Console.WriteLine($"  one caller, each key at the edge and then at the full copy; {await SourcesSinceAsync(before)}");
         Console.WriteLine($"  ms, p50 and p99: miss {Percentile(miss, 50):0.000} {Percentile(miss, 99):0.000}, local get {Percentile(local, 50):0.000} {Percentile(local, 99):0.000}");
-        Console.WriteLine($"  a miss takes {Percentile(miss, 50) / Percentile(local, 50):0.00} times a local get, at p50 (goal at most 3)");
+        Console.WriteLine($"  a miss takes {Percentile(miss, 50) / Percentile(local, 50):0.00} times a local get, at p50");
     }
 
     private async Task<(List<double> Miss, List<double> Local)> PairsAsync(TimeSpan duration)
@@ -111,7 +111,7 @@ internal sealed class ShardReads(ShardedNodes nodes, TimeSpan round, TimeProvide
             var ratios = own.Zip(full, (one, other) => one / other).ToList();
             Console.WriteLine(
                 $"  {what,-7}{callers,3} callers: {Percentile(own, 50),8:N0} against {Percentile(full, 50),8:N0}: "
-                + $"{Percentile(ratios, 50):0.00}, from {ratios.Min():0.00} to {ratios.Max():0.00} (goal 0.95)");
+                + $"{Percentile(ratios, 50):0.00}, from {ratios.Min():0.00} to {ratios.Max():0.00}");
         }
 
         Console.WriteLine($"  {what}: {await SourcesSinceAsync(before, node)}");
@@ -151,7 +151,7 @@ internal sealed class ShardReads(ShardedNodes nodes, TimeSpan round, TimeProvide
         Console.WriteLine($"  1,000 hits/s and 50 misses/s of one client, with the owners and the hub stopped by SIGSTOP; {busy.Waiting} misses wait at the end");
         Console.WriteLine(
             $"  ms of hits, p50 and p99: without misses {Percentile(idle.Hits, 50):0.00} {Percentile(idle.Hits, 99):0.00}, "
-            + $"with them {Percentile(busy.Hits, 50):0.00} {Percentile(busy.Hits, 99):0.00} (goal: p99 at most 15)");
+            + $"with them {Percentile(busy.Hits, 50):0.00} {Percentile(busy.Hits, 99):0.00}");
     }
 
     /// <summary>A get each millisecond, whose latency counts from its intended start.</summary>

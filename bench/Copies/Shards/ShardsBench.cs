@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Quicksilver.Copies;
 
-/// <summary>The command behind <c>bench/shards.sh</c>. The goals that it prints are for 1,000,000 values.</summary>
+/// <summary>The command behind <c>bench/shards.sh</c>.</summary>
 internal static class ShardsBench
 {
     private static readonly string[] Parts = ["disk", "absent", "miss", "rates", "dead", "hits"];
@@ -42,7 +42,7 @@ internal static class ShardsBench
     private static async Task RunAsync(ShardedNodes nodes, string[] parts, TimeSpan round, TimeProvider time, CancellationToken stop)
     {
         var start = time.GetTimestamp();
-        Console.WriteLine($"{nodes.Values.Count:N0} random values of 1 KiB, with consecutive keys of 24 bytes; the goals are for 1,000,000.");
+        Console.WriteLine($"{nodes.Values.Count:N0} random values of 1 KiB, with consecutive keys of 24 bytes.");
         Console.WriteLine("A hub, a region with a full copy, and a region of 6 owners with 2 copies and an edge with a cache of 10 %.");
         await nodes.StartAsync();
         await nodes.LoadAsync();
@@ -81,15 +81,15 @@ internal static class ShardsBench
         var (full, edge) = (status[ShardedNodes.Control].Disk!, status[ShardedNodes.Edge].Disk!);
         var owner = ShardedNodes.Owners.Select(name => status[name].Disk!).MaxBy(disk => disk.DataBytes)!;
         Console.WriteLine("  MiB               data   cache  share of a full copy   apart: change log  write-ahead log");
-        foreach (var (name, disk, cached, goal) in new[] { ("full copy", full, 0, ""), ("largest owner", owner, 0, "(goal 40)"), ("edge", edge, cache, "(goal 18)") })
+        foreach (var (name, disk, cached) in new[] { ("full copy", full, 0), ("largest owner", owner, 0), ("edge", edge, cache) })
         {
             Console.WriteLine(
-                $"  {name,-14}{Mebibytes(disk.DataBytes),8:0.0}{Mebibytes(cached),8:0.0}{100.0 * (disk.DataBytes + cached) / full.DataBytes,8:0.0} % {goal,-11}"
-                + $"{Mebibytes(disk.ChangeLogBytes),20:0.0}{Mebibytes(disk.WriteAheadLogBytes),17:0.0}");
+                $"  {name,-14}{Mebibytes(disk.DataBytes),8:0.0}{Mebibytes(cached),8:0.0}{100.0 * (disk.DataBytes + cached) / full.DataBytes,8:0.0} %"
+                + $"{Mebibytes(disk.ChangeLogBytes),32:0.0}{Mebibytes(disk.WriteAheadLogBytes),17:0.0}");
         }
 
         Console.WriteLine($"  the cache at its largest, with Cache:MaxBytes of {Mebibytes(nodes.Values.BytesOf(ShardedNodes.CacheShare)):0.0} MiB; the logs with their default limits");
-        Console.WriteLine($"  bytes of a stub: {edge.DataBytes / (double)nodes.Values.Count:0.0} (design 29); of a full row: {full.DataBytes / (double)nodes.Values.Count:0.0} (design 1,068)");
+        Console.WriteLine($"  bytes of a stub: {edge.DataBytes / (double)nodes.Values.Count:0.0}; of a full row: {full.DataBytes / (double)nodes.Values.Count:0.0}");
 
         static double Mebibytes(long bytes) => bytes / (double)(1 << 20);
     }

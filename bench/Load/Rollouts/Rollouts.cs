@@ -69,6 +69,6 @@ internal static class Rollouts
             $"{what,-24} step {Watches.Median(times),5:f0} ms ({times.Min():f0} to {times.Max():f0}), "
             + $"memory +{steps.Max(static step => step.GrownBytes) >> 20} MiB at most; "
             + $"p99 of other puts {P99(during):f1} ms ({during.Count}), "
-            + $"before {P99(before):f1} ms ({before.Count}), ratio {P99(during) / P99(before):f2} (goal: 2)");
+            + $"before {P99(before):f1} ms ({before.Count}), ratio {P99(during) / P99(before):f2}");
     }
 }

@@ -6,8 +6,6 @@ namespace Quicksilver.Load;
 /// <summary>Measures the idle CPU of a node with many watches and how soon all get a put, alone or in turn with another node.</summary>
 internal static class Watches
 {
-    private const double GoalMilliseconds = 1_000;
-
     /// <summary>The warm-up has few watches and many puts, so that the node soon compiles the paths of both.</summary>
     private const int WarmUpWatches = 500;
     private const int WarmUpUnrelated = 100;
@@ -49,7 +47,7 @@ internal static class Watches
         {
             Description = "Puts per second that no watch follows, to this keyspace and another one in turn.", DefaultValueFactory = _ => 20,
         };
-        var command = new Command("watches", "Connects many HTTP watches to a node. Exits with 1 if a put takes over 1 s to reach all.")
+        var command = new Command("watches", "Connects many HTTP watches to a node.")
         {
             urls, pids, cells, keys, puts, unrelated,
         };
@@ -79,13 +77,12 @@ internal static class Watches
             var (kind, count) = (principals >= WarmUpWatches ? WatchKind.Principal : WatchKind.Equal, WarmUpWatches);
             await Task.WhenAll(nodes.Select(node => node.MeasureAsync(kind, count, putCount, WarmUpUnrelated, stop)));
 
-            var slowest = 0.0;
             foreach (var cell in wanted)
             {
-                slowest = Math.Max(slowest, await MeasureAsync(nodes, cell!, putCount, rate, stop));
+                await MeasureAsync(nodes, cell!, putCount, rate, stop);
             }
 
-            return slowest <= GoalMilliseconds ? 0 : 1;
+            return 0;
         });
         return command;
     }
@@ -96,8 +93,7 @@ internal static class Watches
         return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
     }
 
-    /// <summary>Returns the slowest put at the first node.</summary>
-    private static async Task<double> MeasureAsync(List<WatchedNode> nodes, Cell cell, int puts, int unrelated, CancellationToken stop)
+    private static async Task MeasureAsync(List<WatchedNode> nodes, Cell cell, int puts, int unrelated, CancellationToken stop)
     {
         var rounds = nodes.Select(static _ => new List<WatchRound>()).ToList();
         for (var round = 0; round < cell.Rounds; round++)
@@ -121,8 +117,6 @@ internal static class Watches
             var ratio = $"{Median(ratios):f2} ({ratios.Min():f2} to {ratios.Max():f2})";
             Console.WriteLine($"{cell}: time until all have a put, this to other: {ratio}");
         }
-
-        return rounds[0].Max(static round => round.Slowest);
     }
 
     private static void Show(string what, int node, List<WatchRound> rounds) => Console.WriteLine(

@@ -49,7 +49,7 @@ internal static class PropagationBench
                 "etcd-tls" => new EtcdPropagator(new(new(directory, time)), time),
                 "redis" => new RedisPropagator(time),
                 "nats" => new NatsPropagator(time),
-                _ => new QuicksilverPropagator(options.NodeOf(name), ReadGoal.HasTls(name), time),
+                _ => new QuicksilverPropagator(options.NodeOf(name), PeerKind.HasTls(name), time),
             };
             await peer.StartAsync(directory, stop);
             var started = time.GetTimestamp();
@@ -81,7 +81,7 @@ internal static class PropagationBench
         from percentile in Percentiles
         from ours in results
         from theirs in results
-        where ReadGoal.AreCompared(ours.Peer, theirs.Peer) && (theirs.Round, theirs.Phase) == (ours.Round, ours.Phase)
+        where PeerKind.AreCompared(ours.Peer, theirs.Peer) && (theirs.Round, theirs.Phase) == (ours.Round, ours.Phase)
         group ours.Visible.GetValueAtPercentile(percentile) / (double)theirs.Visible.GetValueAtPercentile(percentile)
             by (theirs.Peer, theirs.Phase, Percentile: percentile) into cell
         select Ratio.Of($"put visible in a region, {cell.Key.Phase}, p{cell.Key.Percentile}", cell.Key.Peer, cell, isTime: true);

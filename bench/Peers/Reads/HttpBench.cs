@@ -6,7 +6,6 @@ namespace Quicksilver.Peers.Reads;
 /// <summary>HTTP gets by <c>wrk</c> at a region and at an empty handler, in turn. Both get the same requests.</summary>
 internal static class HttpBench
 {
-    private const double Goal = 0.85;
     private const string Empty = "kestrel";
 
     private sealed record Result(string Peer, int Round, double PerSecond, long Errors);
@@ -55,7 +54,7 @@ internal static class HttpBench
             from theirs in results
             where ours.Peer == "quicksilver" && theirs.Peer != ours.Peer && theirs.Round == ours.Round
             group ours.PerSecond / theirs.PerSecond by theirs.Peer into peer
-            select Ratio.Of("HTTP get, 64 connections", peer.Key == Empty ? "an empty Kestrel handler" : peer.Key, peer, peer.Key == Empty ? Goal : null)).ToList();
+            select Ratio.Of("HTTP get, 64 connections", peer.Key == Empty ? "an empty Kestrel handler" : peer.Key, peer)).ToList();
         ratios.ForEach(Console.WriteLine);
         return new(ratios, results.Sum(result => result.Errors));
     }

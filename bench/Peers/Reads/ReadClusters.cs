@@ -10,7 +10,7 @@ internal sealed class ReadClusters(BenchOptions options, ReadKeys keys, TimeProv
     /// <summary>The cluster of a peer; the first call starts and fills it.</summary>
     public async Task<ReadCluster> OfAsync(string peer, CancellationToken stop)
     {
-        var kind = (IsOther: BenchOptions.IsOther(peer), Tls: ReadGoal.HasTls(peer));
+        var kind = (IsOther: BenchOptions.IsOther(peer), Tls: PeerKind.HasTls(peer));
         if (!_clusters.TryGetValue(kind, out var cluster))
         {
             var layout = new ClusterOptions

@@ -86,7 +86,7 @@ internal sealed class ReadsBench(BenchOptions options, bool isOfApi, int writesP
             "etcd" => new EtcdReader(keys, time),
             "nats" => new NatsReader(keys, time),
             "http" or "grpc" => new ApiReader(await clusters.OfAsync(name, stop), keys, isGrpc: name == "grpc"),
-            _ => new QuicksilverReader(await clusters.OfAsync(name, stop), hasCredentials: ReadGoal.Variant(name) == "tls"),
+            _ => new QuicksilverReader(await clusters.OfAsync(name, stop), hasCredentials: PeerKind.Variant(name) == "tls"),
         };
         _peers.Add((name, peer));
         await peer.StartAsync(Directory.CreateDirectory(Path.Combine(options.Data, name)).FullName, stop);
@@ -112,9 +112,9 @@ internal sealed class ReadsBench(BenchOptions options, bool isOfApi, int writesP
         {
             var (what, keys, operation) = cell.Kind switch
             {
-                "get" => (ReadGoal.Get, 1, peer.Get(Uniform)),
-                "many" => (ReadGoal.Many, ReadKeys.PerCall, peer.GetMany(Uniform)),
-                _ => (ReadGoal.ManyZipf, ReadKeys.PerCall, peer.GetMany(ByZipf)),
+                "get" => ("get", 1, peer.Get(Uniform)),
+                "many" => ("get of 64 keys", ReadKeys.PerCall, peer.GetMany(Uniform)),
+                _ => ("get of 64 keys, zipf", ReadKeys.PerCall, peer.GetMany(ByZipf)),
             };
             if (operation is not null)
             {

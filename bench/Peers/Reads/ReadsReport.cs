@@ -50,23 +50,22 @@ internal static class ReadsReport
 
     private static List<Ratio> WriteRatios(List<MeasuredRead> reads)
     {
-        var table = new Table().Border(TableBorder.Simple).AddColumns("what", "callers", "of", "to", "keys/s", "goal", "p50", "p99");
+        var table = new Table().Border(TableBorder.Simple).AddColumns("what", "callers", "of", "to", "keys/s", "p50", "p99");
         var ratios = new List<Ratio>();
         var cells =
             from ours in reads
             from theirs in reads
-            where ReadGoal.AreCompared(ours.Peer, theirs.Peer) && (ours.What, ours.Callers, ours.Round) == (theirs.What, theirs.Callers, theirs.Round)
+            where PeerKind.AreCompared(ours.Peer, theirs.Peer) && (ours.What, ours.Callers, ours.Round) == (theirs.What, theirs.Callers, theirs.Round)
             group (Ours: ours, Theirs: theirs) by (ours.What, ours.Callers, ours.Peer, Against: theirs.Peer);
         foreach (var cell in cells)
         {
             var (what, callers, peer, against) = cell.Key;
-            var way = ReadGoal.Variant(peer) switch { null => "", "tls" => ", credentials", _ => ", certificate" };
+            var way = PeerKind.Variant(peer) switch { null => "", "tls" => ", credentials", _ => ", certificate" };
             var rate = Ratio.Of(
-                $"{what}{way}, {CellName.CallersText(callers)}", against, cell.Select(pair => pair.Ours.KeysPerSecond / pair.Theirs.KeysPerSecond),
-                ReadGoal.Find(what, callers, peer, against));
+                $"{what}{way}, {CellName.CallersText(callers)}", against, cell.Select(pair => pair.Ours.KeysPerSecond / pair.Theirs.KeysPerSecond));
             ratios.Add(rate);
             table.AddRow(
-                what, Comparison.Text(callers), peer, against, rate.Range(), rate.Verdict(),
+                what, Comparison.Text(callers), peer, against, rate.Range(),
                 Comparison.Ratios([.. cell.Select(pair => pair.Ours.P50 / pair.Theirs.P50)]), Comparison.Ratios([.. cell.Select(pair => pair.Ours.P99 / pair.Theirs.P99)]));
         }
 

@@ -13,7 +13,7 @@ internal sealed class RedisReader(string peer, ReadKeys keys, TimeProvider time)
     private RedisKey[] _keys = [];
     private ConnectionMultiplexer? _connection;
 
-    public string Way => "GET and MGET, one server without a disk, StackExchange.Redis over one multiplexer" + (ReadGoal.HasTls(peer) ? ", TLS without a password" : "");
+    public string Way => "GET and MGET, one server without a disk, StackExchange.Redis over one multiplexer" + (PeerKind.HasTls(peer) ? ", TLS without a password" : "");
 
     public IReadOnlyList<int> Processes => _servers.ConvertAll(server => server.Id);
 
@@ -24,7 +24,7 @@ internal sealed class RedisReader(string peer, ReadKeys keys, TimeProvider time)
         var port = Servers.FreePort();
         var text = port.ToString(CultureInfo.InvariantCulture);
         var client = ConfigurationOptions.Parse($"127.0.0.1:{text}");
-        string[] listening = ReadGoal.HasTls(peer) ? ["--port", "0", "--tls-port", text, .. Secure(directory, client)] : ["--port", text];
+        string[] listening = PeerKind.HasTls(peer) ? ["--port", "0", "--tls-port", text, .. Secure(directory, client)] : ["--port", text];
         _servers.Add(peer == "garnet"
             ? Servers.Start(Programs.Garnet, [.. listening, "--bind", "127.0.0.1", "--checkpointdir", directory])
             : Servers.Start(Programs.Redis, [.. listening, "--bind", "127.0.0.1", "--dir", directory, "--appendonly", "no", "--save", ""]));

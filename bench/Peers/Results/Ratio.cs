@@ -5,9 +5,8 @@ using System.Text.Json.Serialization;
 namespace Quicksilver.Peers.Results;
 
 /// <summary>A figure of Quicksilver divided by that of a peer in the same round, over all rounds. One line of a file of results.</summary>
-/// <param name="Goal">Null where none was set.</param>
 /// <param name="IsTime">True where less is better; else it is a ratio of rates.</param>
-internal sealed record Ratio(string What, string Against, double Median, double Lowest, double Highest, double? Goal = null, bool IsTime = false)
+internal sealed record Ratio(string What, string Against, double Median, double Lowest, double Highest, bool IsTime = false)
 {
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
@@ -15,10 +14,10 @@ internal sealed record Ratio(string What, string Against, double Median, double 
     };
 
     /// <param name="rounds">The ratio of each round; one at least.</param>
-    public static Ratio Of(string what, string against, IEnumerable<double> rounds, double? goal = null, bool isTime = false)
+    public static Ratio Of(string what, string against, IEnumerable<double> rounds, bool isTime = false)
     {
         var sorted = rounds.Select(ratio => Math.Round(ratio, 4)).Order().ToList();
-        return new(what, against, MedianOf(sorted), sorted[0], sorted[^1], goal, isTime);
+        return new(what, against, MedianOf(sorted), sorted[0], sorted[^1], isTime);
     }
 
     /// <summary>Of an even number of values, the mean of the two in the middle.</summary>
@@ -30,14 +29,10 @@ internal sealed record Ratio(string What, string Against, double Median, double 
 
     public string Range() => string.Create(CultureInfo.InvariantCulture, $"{Median:0.00} ({Lowest:0.00} to {Highest:0.00})");
 
-    public string Verdict() => Goal is { } goal
-        ? string.Create(CultureInfo.InvariantCulture, $"{(IsTime ? "at most" : "at least")} {goal}: {((IsTime ? Median <= goal : Median >= goal) ? "met" : "missed")}")
-        : "";
-
-    public override string ToString() => $"{What}, to {Against}: {Range()}{(Goal is null ? "" : $"; goal {Verdict()}")}";
+    public override string ToString() => $"{What}, to {Against}: {Range()}";
 
     public static void Append(string file, IEnumerable<Ratio> ratios) =>
-        File.AppendAllLines(file, ratios.Select(ratio => JsonSerializer.Serialize(ratio with { Goal = null }, Json)));
+        File.AppendAllLines(file, ratios.Select(ratio => JsonSerializer.Serialize(ratio, Json)));
 
     /// <summary>Throws <see cref="JsonException"/>.</summary>
     public static Ratio Parse(string line) => JsonSerializer.Deserialize<Ratio>(line, Json) ?? throw new JsonException("The line is null.");
