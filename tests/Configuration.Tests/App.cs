@@ -55,7 +55,7 @@ internal sealed class App : IDisposable
 
     public void Dispose() => _host.Dispose();
 
-    private sealed class Lines(ConcurrentQueue<string> lines) : ILoggerProvider, ILogger
+    internal sealed class Lines(ConcurrentQueue<string> lines) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => this;
 

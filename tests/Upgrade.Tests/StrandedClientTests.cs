@@ -66,8 +66,9 @@ public sealed class StrandedClientTests : IDisposable
 
         Assert.Equal("on", (await client.Keyspace("routes").GetAsync("Title", cancellation: Stop))?.Text);
         await Eventually.AnswerAsync(
-            () => QsAsync(hub.Gateway, "readers routes"), "both packages in the ring", Stop,
-            listed => listed.Split('\n').Count(line => line.Contains("routes.ring1") && line.Contains(" healthy")) == 2);
+            () => QsAsync(hub.Gateway, "readers routes"), "the host as one current reader of the ring", Stop,
+            listed => listed.Split('\n').Where(line => line.Contains(" routes")).ToList() is [var reader]
+                && reader.Contains("routes.ring1") && reader.Contains(" yes ") && reader.Contains(" healthy"));
         Assert.DoesNotContain(log.Lines, line => line.Contains("Cannot report", StringComparison.Ordinal));
     }
 

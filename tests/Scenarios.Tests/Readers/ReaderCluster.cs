@@ -53,10 +53,10 @@ public sealed class ReaderCluster : IAsyncLifetime
         await writer.Keyspace(keyspace).CommitAsync([], ReaderApp.ChangeTo(version), cancellation: Stop);
     }
 
-    /// <summary>A change then stays in the first ring.</summary>
-    internal async Task StageAsync(string keyspace, string rings)
+    /// <summary>With the default bake, a change then stays in the first ring.</summary>
+    internal async Task StageAsync(string keyspace, string rings, string bake = "1h")
     {
-        await Live.RunAsync($"rollout set {keyspace} {rings} --quiet 0 --bake 1h");
+        await Live.RunAsync($"rollout set {keyspace} {rings} --quiet 0 --bake {bake}");
         await LevelAsync();
     }
 

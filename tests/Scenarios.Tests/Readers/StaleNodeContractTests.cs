@@ -18,7 +18,9 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
     public async Task Readers_in_a_cut_off_region_get_the_changes_of_their_ring_from_a_fallback()
     {
         await Task.WhenAll(cluster.CreateAsync("cut"), cluster.CreateAsync("same-ring"), cluster.CreateAsync("other-ring"));
-        await cluster.StageAsync("same-ring", "--ring eu,us");
+
+        // If the hub has no report from eu, a rollout waits for one as long as the bake lasts, up to a minute.
+        await cluster.StageAsync("same-ring", "--ring eu,us", bake: "1s");
         await cluster.StageAsync("other-ring", "--ring us --ring eu");
         await using var alone = await StartAppAsync("cut", cluster["eu"]);
         await using var withFallback = await StartAtOwnNodeAsync("cut");
