@@ -1,5 +1,6 @@
 extern alias shop;
 
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Claims;
@@ -104,8 +105,13 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     public async Task Connection_string_that_cannot_be_seen_in_time_fails_a_test_and_is_logged_elsewhere()
     {
         var json = Encoding.UTF8.GetBytes($$"""{ "{{Key}}": "Endpoint={{server.ConnectionString}}" }""");
-        await using var factory = Shop(server.ConnectionString, settings => settings.AddJsonStream(new MemoryStream(json)));
-        Assert.Contains("UseSetting", Assert.Throws<InvalidOperationException>(() => factory.CreateClient()).Message);
+        var log = new ConcurrentQueue<string>();
+        await using var factory = Shop(server.ConnectionString, settings => settings.AddJsonStream(new MemoryStream(json)))
+            .WithWebHostBuilder(host => host.ConfigureLogging(logging => logging.AddProvider(new App.Lines(log))));
+
+        // A failed start disposes of the services. If the factory reads them too late, it throws ObjectDisposedException instead.
+        Assert.ThrowsAny<InvalidOperationException>(() => factory.CreateClient());
+        Assert.Contains(log, line => line.Contains("Set it with UseSetting"));
 
         using var app = new App(
             server.ConnectionString,
@@ -197,7 +203,7 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     }
 
     [Fact]
-    public async Task Tutorial_gives_its_discount_to_a_share_of_the_signed_in_users_and_then_to_all()
+    public async Task Guide_gives_its_discount_to_a_share_of_the_signed_in_users_and_then_to_all()
     {
         await server.SeedAsync("flags", [], Stop);
         string[] args = ["--urls", "http://127.0.0.1:0", "--Logging:LogLevel:Default=None", $"--{Key}={server.ConnectionString}"];
@@ -222,7 +228,7 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         await using var running = app;
         using var browser = new HttpClient { BaseAddress = new(app.Urls.Single()) };
         string[] users = ["ada", "bob", "eve", "max", "kim", "joe", "sue", "tom"];
-        var steps = Document.All.Single(page => page.Path == "docs/getting-started.md").Blocks().Where(block => block.Language == "sh")
+        var steps = Document.All.Single(page => page.Path == "docs/feature-flags.md").Blocks().Where(block => block.Language == "sh")
             .SelectMany(block => block.Commands()).Where(command => command.Contains(" discount")).ToList();
         var seen = new List<string>();
         foreach (var step in steps)

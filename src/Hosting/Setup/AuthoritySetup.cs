@@ -71,7 +71,8 @@ internal sealed class AuthoritySetup(SetupArguments arguments, MachineLayout lay
             report.AddWarning(
                 "This hub has another authority than the hub of the backup, so the regions must join again. "
                 + $"Run {string.Join(" and ", invitations)} on this machine, and the printed command on each machine of that region. "
-                + $"Append {layout.Files.Authorities} to the credentials file of each application.\n"
+                + $"Append {layout.Files.Authorities} to the credentials file of each application. "
+                + "Make a new certificate for each dashboard and each application that has one.\n"
                 + $"If you still have the old ca.key, use it instead: {_advice.UseOtherAuthority}");
         }
     }

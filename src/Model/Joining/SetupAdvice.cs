@@ -15,7 +15,7 @@ internal static class SetupAdvice
     {
         Joined => "run 'qs invite --hub' on a hub machine, and the command that it prints on a new machine",
         Chart => "set hub.members of the Helm release to 3 or 5, and the operator adds each pod that runs",
-        _ => "start a new hub node, and run the command that its log shows (maintenance.md#hub-members)",
+        _ => "start a new hub node, and run the command that its log shows (maintenance.md#nodes-that-were-set-up-by-hand)",
     };
 
     public static string ReplaceMember(string? setup, string member) => setup == Chart

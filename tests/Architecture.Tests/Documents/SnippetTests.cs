@@ -20,7 +20,6 @@ public sealed partial class SnippetTests
         ("Cluster.Gateway(\"eu\")", "\"127.0.0.1:30001\""),
         ("Cluster.Gateway(\"us\")", "\"127.0.0.1:30002\""),
         ("_directory.Sub(\"web\")", "\"/var/lib/web/quicksilver\""),
-        ("_directory.Sub(\"shop\")", "\"data\""),
         ("await app.StartAsync(Stop);", "app.Run();"),
     ];
 
@@ -30,7 +29,9 @@ public sealed partial class SnippetTests
     [Fact]
     public void Every_snippet_of_a_document_is_a_part_of_a_test_and_every_such_part_is_in_a_document()
     {
-        var shown = Document.All.SelectMany(document => document.Blocks()).Where(block => block.Language == "csharp").Select(Shown).ToList();
+        // TutorialTests builds and runs the blocks of the tutorial themselves.
+        var shown = Document.All.Where(document => document.Path != "docs/getting-started.md").SelectMany(document => document.Blocks())
+            .Where(block => block.Language == "csharp").Select(Shown).ToList();
         var samples = Directory.EnumerateFiles(Repository.PathOf("samples"), "*.cs", SearchOption.AllDirectories);
         var tested = TestNames.Sources.Concat(samples).SelectMany(Tested).ToList();
         Assert.NotEmpty(shown);

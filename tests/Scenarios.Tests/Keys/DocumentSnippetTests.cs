@@ -68,12 +68,13 @@ public sealed partial class DocumentSnippetTests(SharedCluster shared) : IDispos
     public Task The_readme_writes_and_reads_from_an_application() => InTimeAsync(async () =>
     {
         await using var other = await ConnectAsync("eu", "flags");
+        string[] args = ["--Logging:LogLevel:Default=None", $"--ConnectionStrings:quicksilver=http://127.0.0.1:{Cluster.HttpPort("eu")}"];
 
         // snippet: from an application
-        await using var services = new ServiceCollection()
-            .AddQuicksilverClient(options => options.Gateways.Add(Cluster.Gateway("eu")))
-            .BuildServiceProvider();
-        var flags = services.GetRequiredService<IQuicksilverClient>().Keyspace("flags");
+        var builder = Host.CreateApplicationBuilder(args);
+        builder.AddQuicksilverClient();
+        using var host = builder.Build();
+        var flags = host.Services.GetRequiredService<IQuicksilverClient>().Keyspace("flags");
 
         var put = await flags.PutAsync("checkout", "on");
         var entry = await flags.GetAsync("checkout");

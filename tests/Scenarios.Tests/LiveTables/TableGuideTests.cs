@@ -14,6 +14,30 @@ public sealed class TableGuideTests(SharedCluster shared)
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task The_application_of_the_package_page_blocks_the_users_of_its_list()
+    {
+        using var directory = new TempDirectory();
+        await File.WriteAllTextAsync(directory.Sub("blocked.txt"), "mallory\n", Stop);
+        await shared.Cluster.RunAsync("keyspace create blocked", $"import blocked {directory.Sub("blocked.txt")} --format list");
+        await shared.Cluster.LevelAsync("eu", Stop);
+        var connection = $"--ConnectionStrings:quicksilver={shared.Cluster.UrlOf("eu")}";
+        string[] args = [connection, "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None"];
+
+        // snippet: a block list
+        var builder = WebApplication.CreateBuilder(args);
+        builder.AddQuicksilverClient().AddTable<string>("blocked");
+        var app = builder.Build();
+        app.MapGet("/{user}", (string user, ITable<string> blocked) => blocked.Current.ContainsKey(user) ? "Blocked" : "Hello");
+        await app.StartAsync(Stop);
+        // end snippet
+
+        await using var running = app;
+        using var browser = new HttpClient { BaseAddress = new(app.Urls.Single()) };
+        Assert.Equal("Blocked", await browser.GetStringAsync("/mallory", Stop));
+        Assert.Equal("Hello", await browser.GetStringAsync("/ada", Stop));
+    }
+
+    [Fact]
     public async Task The_application_of_the_guide_reads_its_tenants_and_its_own_write()
     {
         await shared.Cluster.RunAsync("keyspace create tenants");
