@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -171,11 +173,11 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         stub.Start();
         using var app = new App(
             stub.Prefixes.Single(), "routes", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        var watches = Channel.CreateUnbounded<HttpListenerContext>();
+        var firstCursor = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var serving = ServeAsync();
         var first = await LoadAsync("one");
-        var report = await stub.GetContextAsync().WaitAsync(Eventually.Deadline, Stop);
-        Assert.Equal("one", $"{JsonNode.Parse(report.Request.InputStream)!["cursor"]}");
-        (report.Response.StatusCode, report.Response.ContentType) = (status, "application/json");
-        report.Response.Close("""{"reload":true}"""u8.ToArray(), willBlock: true);
+        Assert.Equal("one", await firstCursor.Task.WaitAsync(Eventually.Deadline, Stop));
         if (end is not null)
         {
             await app.UntilAsync(() => app.Log.Contains("Cannot report"));
@@ -184,11 +186,31 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
 
         await LoadAsync("two");
         Assert.DoesNotContain("Cannot follow", app.Log);
+        Assert.False(serving.IsCompleted, $"{serving.Exception}");
         stub.Abort();
+
+        // Reports have their own connection and pace, so any number of them can arrive between two watches.
+        async Task ServeAsync()
+        {
+            while (true)
+            {
+                var call = await stub.GetContextAsync();
+                if (call.Request.RawUrl != "/v1/routes:report")
+                {
+                    await watches.Writer.WriteAsync(call, Stop);
+                    continue;
+                }
+
+                var cursor = $"{(await JsonNode.ParseAsync(call.Request.InputStream, cancellationToken: Stop))!["cursor"]}";
+                firstCursor.TrySetResult(cursor);
+                (call.Response.StatusCode, call.Response.ContentType) = (cursor == "one" ? status : 200, "application/json");
+                call.Response.Close(JsonSerializer.SerializeToUtf8Bytes(new { reload = cursor == "one" }), willBlock: true);
+            }
+        }
 
         async Task<Stream> LoadAsync(string ring)
         {
-            var watch = await stub.GetContextAsync().WaitAsync(Eventually.Deadline, Stop);
+            var watch = await watches.Reader.ReadAsync(Stop).AsTask().WaitAsync(Eventually.Deadline, Stop);
             Assert.Equal("/v1/routes?watch&initial", watch.Request.RawUrl);
             watch.Response.ContentType = "application/x-ndjson";
             var line = $$"""{"changes":[{"put":"k","value":"{{ring}}","revision":7}],"cursor":"{{ring}}","revision":7,"loaded":true}""";
