@@ -20,7 +20,7 @@ env:
   QUICKSILVER_TOKEN_COMMAND: >-
     curl -fsS -H "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=quicksilver" | jq -r .value
   OWNER: ${{ github.repository }}
-  QS_VERSION: 0.7.0
+  QS_VERSION: 0.8.0
 
 jobs:
   plan:

@@ -3,7 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [storage.yaml]
 images:
-  - { name: quicksilver, newName: registry.example.com/quicksilver, newTag: "0.7.0" }
+  - { name: quicksilver, newName: registry.example.com/quicksilver, newTag: "0.8.0" }
 patches:
   - target: { kind: StatefulSet }
     patch: |-
