@@ -183,10 +183,10 @@ build || {
 wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
-# A test builds a release that it lacks, but the compiler would then slow down the tests beside it. A failure shows in those tests.
+# A test builds the last release if it is missing, but the compiler would then slow down the tests beside it. A failure shows in those tests.
 if [ "$tier" = integration ]; then
     tests/Upgrade.Tests/Released/build.sh
-    echo "The releases are ready at $SECONDS s."
+    echo "The last release is ready at $SECONDS s."
 fi
 
 # The arguments of a project's runner that select the tier, the class or the area, one on each line.

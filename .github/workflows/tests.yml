@@ -69,7 +69,7 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-          # Earlier releases are built from their commits.
+          # The last release is built from its commit.
           fetch-depth: 0
       - name: Let git read the clone, which belongs to the user of the runner
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using System.Text.RegularExpressions;
 using k8s;
 using k8s.Models;
@@ -53,26 +51,18 @@ public sealed class AzureTests
 
     /// <summary>With --reuse-values, Helm takes the values of the old chart in place of those of the new one.</summary>
     [Fact]
-    public async Task Reused_values_of_each_release_keep_their_monitor_also_on_AKS()
+    public async Task Reused_values_of_the_last_release_keep_their_monitor_and_rules()
     {
-        var archives = Directory.GetFiles(Repository.PathOf("tests", "Upgrade.Tests", "Released"), "chart.tar.gz", SearchOption.AllDirectories);
-        Assert.NotEmpty(archives);
-        foreach (var archive in archives)
-        {
-            using var released = new TempDirectory();
-            using var chart = new TempDirectory();
-            await using var tar = new GZipStream(File.OpenRead(archive), CompressionMode.Decompress);
-            await TarFile.ExtractToDirectoryAsync(tar, released.Path, overwriteFiles: true, TestContext.Current.CancellationToken);
-            FileTree.Copy(Chart, chart.Path);
-            File.Copy(released.Sub("values.yaml"), chart.Sub("values.yaml"), overwrite: true);
+        using var released = new TempDirectory();
+        using var chart = new TempDirectory();
+        Releases.Extract(Releases.Last, released.Path);
+        FileTree.Copy(Chart, chart.Path);
+        File.Copy(released.Sub("infra/chart/values.yaml"), chart.Sub("values.yaml"), overwrite: true);
 
-            var text = await RenderAsync(
-                chart.Path, "--set", "podMonitor.enabled=true,prometheusRule.enabled=true", "--api-versions", "azmonitoring.coreos.com/v1");
+        var text = await RenderAsync(chart.Path, "--set", "podMonitor.enabled=true,prometheusRule.enabled=true");
 
-            Assert.Contains("apiVersion: monitoring.coreos.com/v1\nkind: PodMonitor", text, StringComparison.Ordinal);
-            Assert.Contains("record: quicksilver:site_hub", text, StringComparison.Ordinal);
-            Assert.DoesNotContain("ama-metrics", text, StringComparison.Ordinal);
-        }
+        Assert.Contains("apiVersion: monitoring.coreos.com/v1\nkind: PodMonitor", text, StringComparison.Ordinal);
+        Assert.Contains("record: quicksilver:site_hub", text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -94,10 +94,10 @@ public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompile
     {
         using var released = new TempDirectory();
         using var current = new TempDirectory();
-        await UnpackAsync("07-626ad589", released.Path);
+        Releases.Extract(Releases.Last, released.Path);
         FileTree.Copy(Source, current.Path);
 
-        var before = await bicep.EvaluateAsync(released.Sub("spread.bicepparam"));
+        var before = await bicep.EvaluateAsync(released.Sub("infra/azure/spread.bicepparam"));
         var after = await bicep.EvaluateAsync(current.Sub("spread.bicepparam"));
 
         Assert.Equal(Resources(before).Select(one => one.ToJsonString()), Resources(after).Select(one => one.ToJsonString()));
@@ -174,15 +174,8 @@ public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompile
     private async Task<JsonNode> EvaluateReleasedAsync(string parameters)
     {
         using var directory = new TempDirectory();
-        await UnpackAsync("04-afb51be3", directory.Path);
-        return await EvaluateAsync(directory.Path, parameters);
-    }
-
-    private static async Task UnpackAsync(string release, string directory)
-    {
-        var archive = Repository.PathOf("tests", "Upgrade.Tests", "Released", release, "azure.tar.gz");
-        await using var tar = ChildProcess.StartFile("tar", ["xzf", archive, "-C", directory]);
-        Assert.True(await tar.WaitAsync(TestContext.Current.CancellationToken) == 0, tar.Errors);
+        Releases.Extract(Releases.Last, directory.Path);
+        return await EvaluateAsync(directory.Sub("infra/azure"), parameters);
     }
 
     private async Task<JsonNode> EvaluateAsync(string source, string parameters)

@@ -30,22 +30,23 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     private int _restarts;
 
-    private ProcessCluster(int hubs, string[] regions, int replicasPerRegion, MemberNetwork? network, Func<string, IEnumerable<string>>? under)
+    private ProcessCluster(
+        int hubs, string[] regions, int replicasPerRegion, MemberNetwork? network, Func<string, IEnumerable<string>>? under,
+        Func<ClusterOptions, ClusterOptions>? place)
     {
         _network = network;
         _under = under;
-        Nodes = LocalCluster.Create(
-            new()
-            {
-                Hubs = hubs,
-                Regions = regions,
-                ReplicasPerRegion = replicasPerRegion,
-                Data = _directory.Sub("cluster"),
-                Tls = Environment.GetEnvironmentVariable("QUICKSILVER_TEST_TLS") == "1",
-                BasePort = Ports.FreeRange(4 * (hubs + (regions.Length * replicasPerRegion))),
-                Addresses = network is null ? [] : [.. Enumerable.Range(0, hubs).Select(network.AddressOf)],
-            },
-            TimeProvider.System);
+        var options = new ClusterOptions
+        {
+            Hubs = hubs,
+            Regions = regions,
+            ReplicasPerRegion = replicasPerRegion,
+            Data = _directory.Sub("cluster"),
+            Tls = Environment.GetEnvironmentVariable("QUICKSILVER_TEST_TLS") == "1",
+            BasePort = Ports.FreeRange(4 * (hubs + (regions.Length * replicasPerRegion))),
+            Addresses = network is null ? [] : [.. Enumerable.Range(0, hubs).Select(network.AddressOf)],
+        };
+        Nodes = LocalCluster.Create(place?.Invoke(options) ?? options, TimeProvider.System);
     }
 
     public LocalCluster Nodes { get; }
@@ -61,11 +62,12 @@ public sealed class ProcessCluster : IAsyncDisposable
     /// <param name="network">Where the hub nodes are to be; null for this machine's loopback.</param>
     /// <param name="under">A command to start each node under; null for none.</param>
     /// <param name="prepare">What is done before the nodes are started; null for nothing.</param>
+    /// <param name="place">Chooses other addresses and ports; null for free ports.</param>
     public static async Task<ProcessCluster> StartAsync(
         CancellationToken stop, int hubs = 3, string[]? regions = null, MemberNetwork? network = null, Func<string, IEnumerable<string>>? under = null,
-        Func<LocalCluster, Task>? prepare = null, int replicasPerRegion = 1)
+        Func<LocalCluster, Task>? prepare = null, int replicasPerRegion = 1, Func<ClusterOptions, ClusterOptions>? place = null)
     {
-        var cluster = new ProcessCluster(hubs, regions ?? ["eu", "us"], replicasPerRegion, network, under);
+        var cluster = new ProcessCluster(hubs, regions ?? ["eu", "us"], replicasPerRegion, network, under, place);
         await (prepare?.Invoke(cluster.Nodes) ?? Task.CompletedTask);
         try
         {

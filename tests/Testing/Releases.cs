@@ -11,26 +11,15 @@ public static class Releases
     public static IReadOnlyList<string> Names { get; } =
         [.. Directory.GetDirectories(Folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
-    /// <summary>Builds a release unless it is cached, and returns the directory of its assemblies.</summary>
-    public static string Build(string name)
-    {
-        RequireCommit(name);
-        Run("""bash "$1/build.sh" "$2" """, Folder, name);
-        return Repository.PathOf("artifacts", "released", name);
-    }
+    /// <summary>The only release whose programs the tests run. The older ones have left only data.</summary>
+    public static string Last => Names[^1];
 
-    /// <summary>As <see cref="Build"/>, but the directory may lack the node and its libraries, which are half of the work.</summary>
-    public static string BuildClients(string name)
+    /// <summary>Builds the last release unless it is cached, and returns the directory of its assemblies.</summary>
+    public static string Build()
     {
-        // Other tests need the node of the newest release in any case.
-        if (name == Names[^1])
-        {
-            return Build(name);
-        }
-
-        RequireCommit(name);
-        Run("""bash "$1/build.sh" "$2.clients" """, Folder, name);
-        return Repository.PathOf("artifacts", "released", $"{name}.clients");
+        RequireCommit(Last);
+        Run("""bash "$1/build.sh" """, Folder);
+        return Repository.PathOf("artifacts", "released", Last);
     }
 
     /// <summary>Writes the source tree of a release into an existing directory.</summary>

@@ -3,14 +3,13 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
 using Quicksilver.Client;
-using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: data that a released build has written opens whole, and programs that were made for it keep working. Method: today's development cluster as
+/// Goal: data that a released build has written opens whole, and programs that were made for the last one keep working. Method: today's development cluster as
 /// a process, on a copy of that data, one for all of these tests; the released programs as processes of their own.
 /// </summary>
 [Collection(nameof(CompatibilityTests))] // Beside another cluster both would wait for the same processors.
@@ -35,18 +34,12 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static IEnumerable<TheoryDataRow<string>> Builds => ReleasedBuild.Rows(ReleasedBuild.Names);
-
     /// <summary>
     /// A cluster for each build would be too slow for the fast tests. They open the first and the last, and <see cref="ReleasedFeatureTests"/>
     /// the hub's data of the others.
     /// </summary>
     public static IEnumerable<TheoryDataRow<string>> Data =>
         ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 && name != ReleasedBuild.Names[^1] });
-
-    public static TheoryData<string> AllBuilds => [.. ReleasedBuild.Names];
-
-    public static TheoryData<string> BuildsWithoutCertificates => [.. ReleasedBuild.Names.Where(name => !ReleasedBuild.HasFeatures(name))];
 
     [Theory]
     [MemberData(nameof(Data))]
@@ -82,42 +75,39 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         }
     }
 
-    [Theory]
-    [MemberData(nameof(Builds))]
-    public async Task An_application_with_a_released_client_works_with_todays_nodes(string build)
+    [Fact]
+    public async Task An_application_with_a_released_client_works_with_todays_nodes()
     {
-        using var released = new ReleasedBuild(build);
+        using var released = new ReleasedBuild(Releases.Last);
         var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
-        await using var application = released.Start("application", opened.Cluster.Gateway("eu"), $"released-client-{build}");
+        await using var application = released.Start("application", opened.Cluster.Gateway("eu"), "released-client");
         var code = await application.WaitAsync(Stop);
 
         Assert.True(code == 0, application.Errors);
         Assert.Equal(Seen, application.Output.TrimEnd());
     }
 
-    [Theory]
-    [MemberData(nameof(Builds))]
-    public async Task An_application_that_was_compiled_with_a_released_client_runs_with_todays(string build)
+    [Fact]
+    public async Task An_application_that_was_compiled_with_a_released_client_runs_with_todays()
     {
-        using var released = new ReleasedBuild(build);
+        using var released = new ReleasedBuild(Releases.Last);
         var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
 
-        // The applications of all builds have the same assembly name, so each needs its own context.
-        var assembly = new AssemblyLoadContext(build).LoadFromAssemblyPath(released.PathOf("application.dll"));
+        var assembly = new AssemblyLoadContext(released.Name).LoadFromAssemblyPath(released.PathOf("application.dll"));
         var application = assembly.GetType(typeof(Application).FullName!, throwOnError: true)!;
         Assert.NotEqual(typeof(Application), application);
 
         // What it refers to by name is what this process has: today's client.
         var run = application.GetMethod(nameof(Application.RunAsync))!.CreateDelegate<Func<string, string, CancellationToken, Task<string>>>();
-        Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), $"compiled-for-{build}", Stop)).TrimEnd());
+        Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), "compiled-for-release", Stop)).TrimEnd());
     }
 
-    /// <summary><see cref="ReleasedReaderTests"/> adds the released SDK, an abort, and readers that started before the staging.</summary>
+    /// <summary><see cref="ReleasedReaderTests"/> adds the released <c>qs</c>, an abort, and a reader that started before the staging.</summary>
     [Fact]
     public async Task The_released_packages_get_a_change_when_their_ring_does()
     {
         string[] regions = ["eu", "us", "hub"];
-        using var released = ReleasedBuild.ClientsOf(ReleasedBuild.Names[^1]);
+        using var released = new ReleasedBuild(Releases.Last);
         var cluster = (await data.OfAsync(released.Name, Stop)).Cluster;
         await using var admin = cluster.Connect("hub", Eventually.Deadline);
         string[] upgrade = ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"];
@@ -161,43 +151,12 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         Array.ForEach(hosts, host => host.Dispose());
     }
 
-    /// <summary>The fast tests run one command of the newest <c>qs</c>, in <see cref="ReleasedFeatureTests"/>.</summary>
-    [Theory(Explicit = true)]
-    [MemberData(nameof(AllBuilds))]
-    public async Task A_released_qs_works_with_todays_nodes(string build)
+    /// <summary>The fast tests run one command of that <c>qs</c>, in <see cref="ReleasedFeatureTests"/>.</summary>
+    [Fact(Explicit = true)]
+    public async Task A_released_qs_works_with_todays_nodes()
     {
-        using var released = new ReleasedBuild(build);
+        using var released = new ReleasedBuild(Releases.Last);
         var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
         await QsTour.WorksAsync(args => released.Start("qs", [.. args, "--gateway", opened.Cluster.Gateway("us")]), "first", 3, Stop);
-    }
-
-    /// <summary>It knows nothing of certificates, and must not seem to hang or to have found a broken cluster.</summary>
-    [Theory(Explicit = true)]
-    [MemberData(nameof(BuildsWithoutCertificates))]
-    public async Task A_released_program_is_told_at_once_that_a_secured_cluster_is_not_for_it(string build)
-    {
-        using var directory = new TempDirectory();
-        var cluster = LocalCluster.Create(new() { Hubs = 1, Regions = [], Data = directory.Path, BasePort = Ports.FreeRange(4), Tls = true }, TimeProvider.System);
-        cluster.Start("hub-0");
-        try
-        {
-            await cluster.ReadyAsync(["hub-0"], ChildProcess.Limit, Stop);
-            using var released = new ReleasedBuild(build);
-            var errors = "";
-            await Eventually.TrueAsync(
-                async () =>
-                {
-                    // It has its usual eight seconds, which a busy machine may need to start it and to connect.
-                    await using var qs = released.Start("qs", "keyspace", "list", "--gateway", cluster["hub-0"].Gateway);
-                    Assert.NotEqual(0, await qs.WaitAsync(Stop));
-                    errors = qs.Errors;
-                    return errors.Contains("is not a Quicksilver gateway", StringComparison.Ordinal);
-                },
-                "what is there instead", Stop, found: () => errors);
-        }
-        finally
-        {
-            await cluster.KillAsync("hub-0", Stop);
-        }
     }
 }

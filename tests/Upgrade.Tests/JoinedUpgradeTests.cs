@@ -5,8 +5,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: a region that has joined with version 0.5 is upgraded without a failed call, and its machines get keys of their own, which the
-/// <c>qs</c> of 0.5 still revokes with their credentials. Method: the released programs, under load.
+/// Goal: a region that has joined with the last release, and has limited certificates, is upgraded without a failed call. Its machines
+/// keep their keys, which the released <c>qs</c> still revokes with their credentials. Method: the released programs, under load.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class JoinedUpgradeTests
@@ -14,9 +14,9 @@ public sealed class JoinedUpgradeTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
-    public async Task A_joined_region_is_upgraded_under_load_and_then_has_a_key_for_each_machine()
+    public async Task A_joined_region_is_upgraded_under_load_and_its_machines_keep_their_keys()
     {
-        using var old = new ReleasedBuild("06-13910176");
+        using var old = new ReleasedBuild(Releases.Last);
         using var files = new TempDirectory();
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop, isSecured: true);
         var nodes = mixed.Cluster.Nodes;
@@ -25,29 +25,28 @@ public sealed class JoinedUpgradeTests
         await SetAsync("hub-0", "Authority", Path.Combine(nodes.Certificates, "ca.pem"));
         await QsAsync(old, "access", "certificates", "limited");
         await File.WriteAllTextAsync(files.Sub("eu.key"), await QsAsync(old, "access", "add", "region.eu"), Stop);
+        List<string> keys = [];
         foreach (var node in region)
         {
-            await JoinAsync(old, node);
+            keys.Add(await JoinAsync(old, node));
             await SetAsync(node, "Certificate", files.Sub($"{node}/{node}.pem"));
         }
 
-        var shared = await JoinAsync(null, "eu-0");
+        Assert.Equal(keys[0], await JoinAsync(null, "eu-0"));
         foreach (var node in region.Concat(nodes.Hubs).ToList())
         {
             await mixed.ReplaceAsync(node, null, load, Stop);
         }
 
-        Assert.Equal(shared, await JoinAsync(null, "eu-1"));
         await mixed.FinishAsync(load, Stop);
-        Assert.Equal(shared, await JoinAsync(old, "eu-1"));
-        string[] own = [await JoinAsync(null, "eu-0"), await JoinAsync(null, "eu-1")];
-        Assert.Distinct([shared, .. own]);
+        Assert.Equal(keys[0], await JoinAsync(null, "eu-0"));
+        Assert.Equal(keys[1], await JoinAsync(old, "eu-1"));
         await mixed.ReplaceAsync("eu-0", null, load, Stop);
         await mixed.EndAsync(load, Stop);
 
         await QsAsync(old, "access", "remove", "region.eu");
         var revoked = await QsAsync(old, "certificates", "revoked");
-        Assert.All(own.Append(shared), key => Assert.Contains(key, revoked, StringComparison.Ordinal));
+        Assert.All(keys, key => Assert.Contains(key, revoked, StringComparison.Ordinal));
 
         Task<string> QsAsync(ReleasedBuild build, params string[] args) =>
             RunAsync(mixed.StartQs(build, "hub-0", [.. args, "--timeout", "60"]));

@@ -5,7 +5,7 @@ using Quicksilver.Testing.Kubernetes;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: an installation from released manifests keeps its data and its overlays, with today's manifests and then with the chart.
+/// Goal: an installation from the last release keeps its data and its overlays, with today's manifests and then with the chart.
 /// Method: the steps of infra/kubernetes/README.md on real kubelets, under a checked load. qs makes the certificates, not cert-manager.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
@@ -18,6 +18,7 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
     private const int Seconds = 4;
 
     private readonly long _start = TimeProvider.System.GetTimestamp();
+    private readonly TempDirectory _release = new();
     private KubeCluster _cluster = null!;
     private KubeLoad _load = null!;
 
@@ -28,10 +29,11 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
     [Fact(Explicit = true)]
     public async Task Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data()
     {
+        var image = await ReleasedImage.BuildAsync(_release, Stop);
         _cluster = await KubeCluster.StartAsync(Stop, dnsSeconds: Seconds);
         try
         {
-            await InstallAsync();
+            await InstallAsync(image);
             await UpgradeAsync();
             await ScaleAsync();
             await ForwardAsync();
@@ -49,13 +51,14 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
     {
         await (_load?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _release.Dispose();
     }
 
-    private async Task InstallAsync()
+    private async Task InstallAsync(string image)
     {
-        using var build = new ReleasedBuild("03-16e40e04");
-        await ReleasedImage.LoadAsync(build, _cluster, $"{KubeCluster.ImageName}:released", Stop);
-        var manifests = build.UnpackManifests();
+        using var build = new ReleasedBuild(Releases.Last);
+        await _cluster.LoadImageAsync(image);
+        var manifests = _release.Sub("infra/kubernetes");
         await KubectlAsync("apply", "-f", $"{manifests}/namespace/namespace.yaml", "-f", $"{manifests}/namespace/network.yaml");
 
         await _cluster.RunAsync(build.PathOf("qs"), "certificates", "init", "prod", "--directory", Certificates);
@@ -66,11 +69,10 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
             await CertifyAsync(build.PathOf("qs"), node, node, "node", node, "--region", node.Split('-')[0]);
         }
 
-        await KubectlAsync("create", "secret", "generic", "membership", $"--from-literal=postgresql={await StartPostgreSqlAsync()}\n");
-        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "hub", "released"));
-        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "eu", "released"));
+        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "hub", ReleasedImage.Tag));
+        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "eu", ReleasedImage.Tag));
         await _cluster.RunAsync($"{manifests}/hub/rollout.sh", "--timeout", "300");
-        await KubectlAsync("rollout", "status", "statefulset/eu", Wait);
+        await KubectlAsync("rollout", "status", "deployment/eu-operator", Wait);
         _load = await KubeLoad.StartAsync(_cluster, $"{Certificates}/admin.pem", [$"eu-gateway.{Space}.svc:30000"], Stop);
         await CheckAsync("installed");
     }
@@ -99,14 +101,13 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
         await _cluster.RunAsync("infra/kubernetes/hub/rollout.sh", "--timeout", "300");
         var images = await KubectlAsync("get", "pods", "-o=jsonpath={.items[*].spec.containers[0].image}");
         Assert.Equal(Enumerable.Repeat($"{KubeCluster.ImageName}:{KubeCluster.Tag}", 6), images.Split(' '));
+        await KubectlAsync("exec", "hub-0", "--", "qs", "access", "certificates", "all", "--timeout", "60");
         await KubectlAsync("exec", "hub-0", "--", "qs", "hub", "upgrade", "--timeout", "60");
         await CheckAsync("upgraded");
     }
 
-    /// <summary>The pods that start from here on have no membership store.</summary>
     private async Task ScaleAsync()
     {
-        await KubectlAsync("delete", "secret/membership");
         await CertifyAsync(HostPrograms.Qs, "eu-2", "eu-2", "node", "eu-2", "--region", "eu");
         var before = await UidsAsync("eu-0", "eu-1");
         await KubectlAsync("scale", "statefulset/eu", "--replicas=3");
@@ -206,23 +207,6 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
             patches: [{ target: { kind: {{kind}} }, path: patch.yaml }]
             """);
         return directory;
-    }
-
-    /// <summary>The released manifests need one. It runs beside the control plane, and ends with it. Returns its connection string.</summary>
-    private async Task<string> StartPostgreSqlAsync()
-    {
-        if (MembershipServer.Missing("PostgreSql") is { } missing)
-        {
-            throw Needs.Skip(missing);
-        }
-
-        await _cluster.RunAsync("env", "-C", "/run", "runuser", "-u", "postgres", "--", "sh", "-ec", """
-            PATH=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1):$PATH
-            initdb -D store -A trust --no-sync
-            echo 'host all all all trust' >>store/pg_hba.conf
-            pg_ctl start -D store -l store/log -o '-h 10.200.0.1 -k /run/store -c dynamic_shared_memory_type=mmap'
-            """);
-        return "Host=10.200.0.1;Username=postgres;Database=postgres";
     }
 
     private async Task CertifyAsync(string qs, string name, string secret, params string[] args)

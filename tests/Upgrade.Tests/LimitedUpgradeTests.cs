@@ -5,7 +5,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: a secured cluster of version 0.4 gets limited certificates while it serves, by the grants that its logs name. Method: the
+/// Goal: a secured cluster of the last release gets limited certificates while it serves, by the grants that its logs name. Method: the
 /// released <c>qs</c> writes through a region as an application, beside today's clients, from before the upgrade to after a failover.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
@@ -16,7 +16,7 @@ public sealed partial class LimitedUpgradeTests
     [Fact(Explicit = true)]
     public async Task After_the_logged_grants_no_call_fails_and_no_write_commits_twice()
     {
-        using var old = new ReleasedBuild("05-a72a8c43");
+        using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop, isSecured: true);
         var nodes = mixed.Cluster.Nodes;
         CertificateAuthority.Open(nodes.Certificates, TimeProvider.System).IssueApplication("shop", CertificateAuthority.DefaultLife).Dispose();
@@ -48,7 +48,6 @@ public sealed partial class LimitedUpgradeTests
                 await mixed.ReplaceAsync(node, null, load, Stop);
             }
 
-            await mixed.FinishAsync(load, Stop);
             await QsAsync("access", "certificates", "log");
 
             // A node names the first right that a call lacks.
@@ -67,6 +66,7 @@ public sealed partial class LimitedUpgradeTests
 
             Assert.Contains($"access grant region.eu --write {Load.OtherKeyspace}", done);
             await QsAsync("access", "certificates", "limited");
+            await mixed.FinishAsync(load, Stop);
             await ProgressAsync();
             var leader = await mixed.Cluster.LeaderAsync(Stop);
             await nodes.KillAsync(leader, Stop);

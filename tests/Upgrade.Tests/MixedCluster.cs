@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
-using System.Text.Json.Nodes;
 using Quicksilver.Client;
 using Quicksilver.Cluster.Tests;
-using Quicksilver.Local;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
 
-/// <summary>A hub of three and a region, of which each node is of a released build or of today's.</summary>
+/// <summary>A hub of three and a region, of which each node is of the last release or of today's.</summary>
 internal sealed class MixedCluster : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, ReleasedBuild?> _builds;
@@ -17,29 +15,14 @@ internal sealed class MixedCluster : IAsyncDisposable
     public ProcessCluster Cluster { get; }
 
     /// <summary>Starts all nodes as a released build.</summary>
-    /// <param name="store">The server with the membership tables; null for directories, if the build needs a store.</param>
-    public static async Task<MixedCluster> StartAsync(
-        ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null, bool isSecured = false)
+    public static async Task<MixedCluster> StartAsync(ReleasedBuild build, int replicas, CancellationToken stop, bool isSecured = false)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(
             stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? [],
-            prepare: store is not null ? nodes => UseAsync(store, nodes)
-                : ReleasedBuild.NeedsMembershipStore(build.Name) ? nodes => Task.Run(nodes.AddMembershipStore, stop)
-                : isSecured ? nodes => Task.Run(() => nodes.Layout.Nodes.ToList().ForEach(node => nodes.Secure(node.Node)), stop)
-                : null);
+            prepare: isSecured ? nodes => Task.Run(() => nodes.Layout.Nodes.ToList().ForEach(node => nodes.Secure(node.Node)), stop) : null);
         Assert.Equal(cluster.Nodes.Layout.Nodes.Count, builds.Count);
         return new(cluster, builds);
-    }
-
-    private static async Task UseAsync(MembershipServer store, LocalCluster nodes)
-    {
-        foreach (var file in Directory.GetFiles(Path.Combine(nodes.Data, "config")))
-        {
-            var settings = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
-            settings["Quicksilver"]!["Membership"] = new JsonObject { [store.Setting.Setting] = store.Setting.Value };
-            await File.WriteAllTextAsync(file, settings.ToJsonString());
-        }
     }
 
     /// <summary>Whether a node runs today's build.</summary>
@@ -108,7 +91,7 @@ internal sealed class MixedCluster : IAsyncDisposable
         await using var client = Connect("eu");
         await load.IsThereAsync(client, stop);
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{load.Written} writes and as many reads, the longest call {longest.TotalSeconds:0.0} s; equal at revision {at}; {Cluster.Restarts} nodes were declared dead");
+            $"{load.Written} writes and as many reads, the longest call {longest.TotalSeconds:0.0} s; equal at revision {at}");
     }
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();

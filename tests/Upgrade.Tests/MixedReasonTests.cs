@@ -7,8 +7,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: today's programs know why a write was rejected, also if a node without typed reasons has judged it or has passed the answer on.
-/// Method: a hub and a region as processes, one of which is of the last release.
+/// Goal: today's programs know why a write was rejected, also if a node of the last release has judged it or has passed the answer on.
+/// Method: a hub and a region as processes, one of each build.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class MixedReasonTests
@@ -20,7 +20,7 @@ public sealed class MixedReasonTests
     [InlineData("eu-0", "hub-0")]
     public async Task The_refusal_of_a_guard_has_its_reasons(string older, string newer)
     {
-        using var build = new ReleasedBuild(Releases.Names[^1]);
+        using var build = new ReleasedBuild(Releases.Last);
         await using var cluster = await ProcessCluster.StartAsync(
             Stop, hubs: 1, regions: ["eu"], under: node => node == older ? build.InPlaceOfNode : []);
         await using var client = cluster.Connect(Eventually.Deadline, "eu-0");

@@ -9,8 +9,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: failing requests stop a change while packages and nodes of version 0.5 run beside today's. Method: one instance with each package
-/// at a node of each version. The change breaks only one of the two instances.
+/// Goal: failing requests stop a change while packages and nodes of the last release run beside today's. Method: one instance with each
+/// package at a node of each version. The change breaks only one of the two instances.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class MixedRequestTests
@@ -20,15 +20,14 @@ public sealed class MixedRequestTests
     [Fact(Explicit = true)]
     public async Task The_failures_of_each_package_stop_a_change_at_each_node()
     {
-        using var build = new ReleasedBuild("06-13910176");
+        using var build = new ReleasedBuild(Releases.Last);
         await using var cluster = await ProcessCluster.StartAsync(
             Stop, hubs: 1, regions: ["eu", "us"], under: node => node == "us-0" ? build.InPlaceOfNode : []);
         await using var admin = cluster.Connect(Eventually.Deadline, "hub-0");
         await admin.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: Stop);
         var reasons = await Task.WhenAll(BreakAsync("eu", "old"), BreakAsync("us", "new"), BreakAsync("eu", "new"));
 
-        Assert.All(reasons[..2], reason => Assert.Contains("requests failed in ring 1", reason, StringComparison.Ordinal));
-        Assert.Contains("requests to GET / failed in ring 1", reasons[2], StringComparison.Ordinal);
+        Assert.All(reasons, reason => Assert.Contains("requests to GET / failed in ring 1", reason, StringComparison.Ordinal));
 
         async Task<string?> BreakAsync(string region, string broken)
         {

@@ -5,8 +5,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: a program that was written against the packages of a release compiles and runs with today's. Method: Microsoft's ApiCompat
-/// compares the released assemblies with today's.
+/// Goal: a program that was written against the packages of the last release compiles and runs with today's. Method: Microsoft's
+/// ApiCompat compares the released assemblies with today's.
 /// </summary>
 public sealed class PublicApiTests
 {
@@ -23,32 +23,30 @@ public sealed class PublicApiTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static IEnumerable<TheoryDataRow<string>> Builds => ReleasedBuild.Rows(ReleasedBuild.Names);
-
-    [Theory]
-    [MemberData(nameof(Builds))]
-    public async Task Packages_keep_the_public_API_of_a_released_build(string name)
+    [Fact]
+    public async Task Packages_keep_the_public_API_of_the_last_release()
     {
-        using var build = new ReleasedBuild(name);
+        using var build = new ReleasedBuild(Releases.Last);
         Assert.Contains("Quicksilver.Orleans.Client.dll", build.Libraries);
 
         var (code, output) = await CompareAsync(build.Libraries, baseline: build.PathOf(""), current: s_today, build.ApiSuppressions);
 
-        Assert.True(code == 0, $"The public API of {name} has changed. See \"Packages and releases\" in docs/internals/conventions.md.\n{output}");
+        Assert.True(code == 0, $"The public API of {build.Name} has changed. See \"Packages and releases\" in docs/internals/conventions.md.\n{output}");
     }
 
-    /// <summary>With the sides swapped, everything that was added since a release counts as removed.</summary>
+    /// <summary>Another library takes the place of the model, so all types of the model count as removed.</summary>
     [Fact(Explicit = true)]
-    public async Task Check_reports_a_removed_member()
+    public async Task Check_reports_a_removed_type()
     {
-        using var build = new ReleasedBuild(ReleasedBuild.Names[0]);
+        const string Model = "Quicksilver.Orleans.Model.dll";
+        using var build = new ReleasedBuild(Releases.Last);
+        using var other = new TempDirectory();
+        File.Copy(Path.Combine(s_today, "Quicksilver.Orleans.Storage.dll"), other.Sub(Model));
 
-        var (code, output) =
-            await CompareAsync(["Quicksilver.Orleans.Model.dll"], baseline: s_today, current: build.PathOf(""), suppressions: null);
+        var (code, output) = await CompareAsync([Model], baseline: build.PathOf(""), current: other.Path, suppressions: null);
 
         Assert.NotEqual(0, code);
-        Assert.Contains("CP0002: Member 'Quicksilver.Model.PeerProof? Quicksilver.Model.OpenPullRequest.Proof.get'",
-            output, StringComparison.Ordinal);
+        Assert.Contains("CP0001: Type 'Quicksilver.Model.Revision'", output, StringComparison.Ordinal);
     }
 
     private static string Find(string folder, string library) =>

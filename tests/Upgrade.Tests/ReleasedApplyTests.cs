@@ -1,56 +1,51 @@
+using Quicksilver.Cluster.Tests;
 using Quicksilver.Testing;
+using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Upgrade.Tests;
 
-/// <summary>Goal: what the <c>qs apply</c> of 0.3 wrote stays valid, and both versions can take turns. Method: both as processes.</summary>
+/// <summary>
+/// Goal: what the <c>qs apply</c> of 0.3 wrote stays valid. Method: today's hub and <c>qs</c>, as processes, on the data and the files that
+/// <c>Released/record-apply.sh</c> has recorded.
+/// </summary>
 [Collection(nameof(CompatibilityTests))]
-public sealed class ReleasedApplyTests(OpenedData data) : IClassFixture<OpenedData>
+public sealed class ReleasedApplyTests
 {
-    private const string Version03 = "04-afb51be3";
+    private const string Common = "applied common --format appsettings", Prod = "applied prod --format appsettings --into prod/";
+    private const string Flags = "applied flags --flags --into flags/";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact(Explicit = true)]
-    public async Task Same_files_give_an_empty_plan_and_the_released_qs_deletes_no_new_flag()
+    [Fact]
+    public async Task Same_files_give_an_empty_plan_and_changed_files_change_only_their_keys()
     {
-        using var released = ReleasedBuild.ClientsOf(Version03);
-        var opened = await data.OfAsync(Version03, Stop);
-        using var files = new TempDirectory();
-        Directory.CreateDirectory(files.Sub("flags"));
-        Write("flags/old.json", """{ "id": "old", "enabled": true }""");
-        Write("common", """{"Db":{"Host":"localhost"},"Cache":{"Sizes":[1, 2]}}""");
-        Write("prod", """{"Db":{"Host":"db.example"}}""");
-        const string Common = "applied ~/common --format appsettings", Prod = "applied ~/prod --format appsettings --into prod/";
-        const string Flags = "applied ~/flags --flags --into flags/";
-        await QsAsync(isOld: true, "keyspace create applied");
-        foreach (var (isOld, command) in new[] { (true, "apply --note v1"), (false, "plan --check") })
+        await using var cluster = await ProcessCluster.StartAsync(Stop, hubs: 1, regions: [], prepare: nodes =>
         {
-            foreach (var input in new[] { Common, Prod, Flags })
-            {
-                await QsAsync(isOld, $"{command} {input}");
-            }
+            ReleasedBuild.Unpack("04-afb51be3", "applied", Path.GetDirectoryName(nodes.DataOf("hub-0"))!);
+            ReleasedBuild.ChangeRaftPort(nodes.DataOf("hub-0"));
+            return Task.CompletedTask;
+        });
+        var files = cluster.Nodes.DataOf("files");
+        foreach (var input in new[] { Common, Prod, Flags })
+        {
+            await QsAsync($"plan --check {input}");
         }
 
         Write("common", """{"Db":{"Host":"localhost"}}""");
-        Assert.Equal("delete\tCache/Sizes.json\n", await ApplyAsync(isOld: false, Common));
+        Assert.Equal("delete\tCache/Sizes.json\n", await ApplyAsync(Common));
         Write("prod", """{"Db":{"Host":"db2.example"}}""");
-        Assert.Equal("update\tprod/Db/Host\n", await ApplyAsync(isOld: false, Prod));
-        Assert.Equal("", await ApplyAsync(isOld: true, Prod));
-
+        Assert.Equal("update\tprod/Db/Host\n", await ApplyAsync(Prod));
         Write("flags/new.json", """{ "enabled": true }""");
-        Assert.Equal("create\tflags/new\n", await ApplyAsync(isOld: false, Flags));
-        Assert.Equal("create\tflags/new.json\n", await ApplyAsync(isOld: true, Flags));
-        Assert.Equal("delete\tflags/new.json\n", await ApplyAsync(isOld: false, Flags));
+        Assert.Equal("create\tflags/new\n", await ApplyAsync(Flags));
 
-        void Write(string name, string text) => File.WriteAllText(files.Sub(name), text);
+        void Write(string name, string text) => File.WriteAllText(Path.Combine(files, name), text);
 
-        async Task<string> ApplyAsync(bool isOld, string input) => (await QsAsync(isOld, $"apply {input} --keys-only")).Split("plan ")[0];
+        async Task<string> ApplyAsync(string input) => (await QsAsync($"apply {input} --keys-only")).Split("plan ")[0];
 
-        async Task<string> QsAsync(bool isOld, string line)
+        async Task<string> QsAsync(string line)
         {
-            string[] args =
-                [.. line.Split(' ').Select(word => word.Replace("~", files.Path)), "-g", opened.Cluster.Gateway("hub"), "--timeout", "60"];
-            await using var qs = isOld ? released.Start("qs", args) : ChildProcess.Start("Quicksilver.Cli", "qs", args);
+            await using var qs = ChildProcess.StartFile(
+                HostPrograms.Qs, [.. line.Split(' '), "-g", cluster.Nodes["hub-0"].Gateway, "--timeout", "60"], directory: files);
             Assert.True(await qs.WaitAsync(Stop) == 0, $"{line}: {qs.Output}{qs.Errors}");
             return qs.Output;
         }

@@ -11,8 +11,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// A build that was released, with its data unpacked for a test (see Released/README.md). Its programs are built from its commit, and run
-/// with the very packages that their <c>.deps.json</c> lists.
+/// A build that was released, with its data unpacked for a test (see Released/README.md). The programs of the last one are built from its
+/// commit, and run with the very packages that their <c>.deps.json</c> lists.
 /// </summary>
 public sealed class ReleasedBuild : IDisposable
 {
@@ -21,8 +21,10 @@ public sealed class ReleasedBuild : IDisposable
     private readonly TempDirectory _directory = new();
 
     /// <summary>The whole release: its data, its node, its <c>qs</c> and its libraries.</summary>
+    /// <param name="name"><see cref="Releases.Last"/>. For an older release there is only <see cref="DataOf"/>.</param>
     public ReleasedBuild(string name)
-        : this(name, Releases.Build(name)) => LinkNativeLibraries();
+        : this(name, name == Releases.Last ? Releases.Build() : throw new ArgumentException($"{name} is not the last release.", nameof(name))) =>
+        LinkNativeLibraries();
 
     /// <param name="assemblies">The directory of the assemblies that the test needs; null if it needs none.</param>
     private ReleasedBuild(string name, string? assemblies)
@@ -34,7 +36,7 @@ public sealed class ReleasedBuild : IDisposable
             FileTree.Copy(assemblies, Sub("build"));
         }
 
-        Unpack("data");
+        Unpack(name, "data", Sub("data"));
         foreach (var program in Directory.GetFiles(Sub("build"), "*.runtimeconfig.json").Select(file => Path.GetFileName(file).Replace(".runtimeconfig.json", "", StringComparison.Ordinal)))
         {
             WriteStarter(program);
@@ -52,9 +54,6 @@ public sealed class ReleasedBuild : IDisposable
 
     /// <summary>For a test that runs no program of the release. Nothing has to be compiled.</summary>
     public static ReleasedBuild DataOf(string name) => new(name, assemblies: null);
-
-    /// <summary>For a test that needs the data, <c>qs</c> or the client libraries of the release, but not its node.</summary>
-    public static ReleasedBuild ClientsOf(string name) => new(name, Releases.BuildClients(name));
 
     /// <summary>For a theory: the newest build in the integration tests, and the older ones in the soak.</summary>
     public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>
@@ -85,17 +84,8 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>Whether its data also has a sharded region, replaced values, and the static secret <c>checkout.secret</c>.</summary>
     public static bool HasShards(string name) => string.CompareOrdinal(name, Version01) > 0;
 
-    /// <summary>Whether its nodes find each other, or choose their relays, by a membership store.</summary>
-    public static bool NeedsMembershipStore(string name) => string.CompareOrdinal(name, "04") < 0;
-
-    /// <summary>Whether it has the packages for settings and flags, and OFREP.</summary>
-    public static bool HasFlags(string name) => HasShards(name);
-
     /// <summary>Whether it has a second hub, with an issuer, a running rollout and a held one, and <c>staged-backup</c> of that.</summary>
     public static bool HasRollouts(string name) => string.CompareOrdinal(name, "04") > 0;
-
-    /// <summary>Whether its flags can draw by an attribute and exclude a segment.</summary>
-    public static bool HasSegmentExclusion(string name) => string.CompareOrdinal(name, "07") > 0;
 
     /// <summary>Whether it has <c>quicksilver init</c> and <c>quicksilver join</c>.</summary>
     public static bool HasMachineSetup(string name) => string.CompareOrdinal(name, "07") > 0;
@@ -111,7 +101,7 @@ public sealed class ReleasedBuild : IDisposable
     public void PublishNode(string to)
     {
         const string Node = "Quicksilver.Orleans.Silo";
-        FileTree.Copy(Releases.Build(Name), to);
+        FileTree.Copy(Releases.Build(), to);
         var configuration = new DirectoryInfo(AppContext.BaseDirectory).Name;
         File.Copy(Repository.PathOf("artifacts", "bin", "Quicksilver.Silo", configuration, Node), Path.Combine(to, Node));
         var silo = JsonNode.Parse(File.ReadAllText(PathOf($"{Node}.deps.json")))!;
@@ -128,23 +118,13 @@ public sealed class ReleasedBuild : IDisposable
         }
     }
 
-    /// <summary>Unpacks its <c>infra/kubernetes</c>, which builds from the third on have, and returns the directory.</summary>
-    public string UnpackManifests()
-    {
-        Unpack("kubernetes");
-        return Sub("kubernetes");
-    }
-
     /// <summary>One of its programs, <c>qs</c> or <c>application</c>, as a process.</summary>
     public ChildProcess Start(string program, params IEnumerable<string> args) => ChildProcess.Start("", Sub("build", program), args);
 
     /// <summary>What makes a node of a local cluster one of this build: takes the place of the executable that comes next, and has its arguments.</summary>
     public IEnumerable<string> InPlaceOfNode => ["sh", "-c", "shift; exec \"$0\" \"$@\"", Sub("build", "Quicksilver.Orleans.Silo")];
 
-    /// <summary>
-    /// Copies the data of its development cluster. The hub of one has its Raft address in there, which wins over what is configured; it gets
-    /// a free one, because on this machine another run may have that of the data.
-    /// </summary>
+    /// <summary>Copies the data of its development cluster.</summary>
     public void CopyData(string to) => CopyNodes(Sub("data"), to);
 
     /// <summary>As <see cref="CopyData"/>, for the second hub of a build that <see cref="HasRollouts"/>.</summary>
@@ -157,7 +137,16 @@ public sealed class ReleasedBuild : IDisposable
             FileTree.Copy(node, Path.Combine(to, Path.GetFileName(node)));
         }
 
-        var path = Path.Combine(to, "hub-0", "raft", "members");
+        ChangeRaftPort(Path.Combine(to, "hub-0"));
+    }
+
+    /// <summary>
+    /// A hub of one has its Raft address in its data directory, and that wins over its settings. It gets a free port, because another run
+    /// on this machine may have the recorded one.
+    /// </summary>
+    public static void ChangeRaftPort(string data)
+    {
+        var path = Path.Combine(data, "raft", "members");
         var lines = File.ReadAllLines(path);
         Assert.Equal(lines[^1], HashOf(lines[..^1]));
         lines[^2] = $"hub-0=127.0.0.1:{Ports.Free()}";
@@ -174,12 +163,13 @@ public sealed class ReleasedBuild : IDisposable
 
     private string Sub(params string[] parts) => _directory.Sub(Path.Combine(parts));
 
-    private void Unpack(string archive)
+    /// <summary>Extracts one of the recordings of a release.</summary>
+    public static void Unpack(string name, string archive, string to)
     {
-        using var file = File.OpenRead(Path.Combine(s_folder, Name, $"{archive}.tar.gz"));
+        using var file = File.OpenRead(Path.Combine(s_folder, name, $"{archive}.tar.gz"));
         using var content = new GZipStream(file, CompressionMode.Decompress);
-        Directory.CreateDirectory(Sub(archive));
-        TarFile.ExtractToDirectory(content, Sub(archive), overwriteFiles: false);
+        Directory.CreateDirectory(to);
+        TarFile.ExtractToDirectory(content, to, overwriteFiles: false);
     }
 
     public static string PackageRoot { get; } =

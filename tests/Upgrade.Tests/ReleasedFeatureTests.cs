@@ -30,7 +30,7 @@ public sealed class ReleasedFeatureTests
     [MemberData(nameof(Builds))]
     public async Task Data_of_a_released_build_keeps_its_rights_guards_and_large_values(string name)
     {
-        using var build = ReleasedBuild.ClientsOf(name);
+        using var build = name == Releases.Last ? new ReleasedBuild(name) : ReleasedBuild.DataOf(name);
         await using var cluster = await StartAsync(nodes =>
         {
             build.CopyData(Path.GetDirectoryName(nodes.DataOf(Hub))!);
@@ -43,11 +43,14 @@ public sealed class ReleasedFeatureTests
             await AssertSecretReadsReplacedValuesAsync(build, cluster.Nodes);
         }
 
-        // The released qs gets through today's TLS, and understands the rejection by a guard.
-        await using var qs = build.Start(
-            "qs", "put", "shop", "open", "", "--gateway", cluster.Nodes[Hub].Gateway, "--certificate", cluster.Nodes.Administrator,
-            "--timeout", "60");
-        Assert.True(await qs.WaitAsync(Stop) == 7, qs.Errors);
+        if (name == Releases.Last)
+        {
+            // The released qs gets through today's TLS, and understands the rejection by a guard.
+            await using var qs = build.Start(
+                "qs", "put", "shop", "open", "", "--gateway", cluster.Nodes[Hub].Gateway, "--certificate", cluster.Nodes.Administrator,
+                "--timeout", "60");
+            Assert.True(await qs.WaitAsync(Stop) == 7, qs.Errors);
+        }
     }
 
     [Theory]

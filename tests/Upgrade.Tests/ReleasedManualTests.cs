@@ -16,7 +16,7 @@ public sealed partial class ReleasedManualTests
     [Fact]
     public async Task Commands_of_the_released_manual_give_the_same_results()
     {
-        using var released = new ReleasedBuild(Releases.Names[^1]);
+        using var released = new ReleasedBuild(Releases.Last);
         await using var before = new DevelopmentProcess { Program = released.PathOf("Quicksilver.Orleans.Silo") };
         await using var today = new DevelopmentProcess();
         await Task.WhenAll(PrepareAsync(before), PrepareAsync(today));
@@ -41,7 +41,7 @@ public sealed partial class ReleasedManualTests
     private static async Task PrepareAsync(DevelopmentProcess cluster)
     {
         var directory = cluster.Directory;
-        Releases.Extract(Releases.Names[^1], directory.Path);
+        Releases.Extract(Releases.Last, directory.Path);
 
         // The manual expects its reader to have these files.
         Directory.CreateDirectory(directory.Sub("prod"));

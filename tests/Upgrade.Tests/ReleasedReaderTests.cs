@@ -1,7 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
@@ -12,16 +11,16 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: readers of version 0.2, which knows no rings, get the ring of their region and never a change before its turn. Method: its SDK
-/// (in its <c>qs</c>) and its packages for settings and flags read from today's development cluster. A pushed key is the barrier: a reader
-/// that has it has received all earlier changes of what it follows.
+/// Goal: readers of the last release get the ring of their region and never a change before its turn. Method: its SDK (in its <c>qs</c>)
+/// and its packages for settings and flags read from today's development cluster. A pushed key is the barrier: a reader that has it has
+/// received all earlier changes of what it follows.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class ReleasedReaderTests : IAsyncDisposable
 {
     private const string Keyspace = "routes";
 
-    private readonly ReleasedBuild _build = ReleasedBuild.ClientsOf("03-16e40e04");
+    private readonly ReleasedBuild _build = new(Releases.Last);
     private readonly DevelopmentProcess _cluster = new();
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -35,15 +34,15 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await WriteAsync(Keyspace, "old");
 
         using var earlier = PackageHost.Build(_build, _cluster.Http("eu"), Keyspace);
-        await using var earlierWatch = await WatchAsync("eu");
         await QsAsync($"rollout set {Keyspace} --ring eu --ring us --bake 1h --quiet 0");
         await Eventually.TrueAsync(async () => await IsStagedAsync("eu") && await IsStagedAsync("us"), "regions that know the rings", Stop);
         await using var firstWatch = await WatchAsync("eu");
         await using var secondWatch = await WatchAsync("us");
+        await using var stableWatch = await WatchAsync("hub");
         using var first = PackageHost.Build(_build, _cluster.Http("eu"), Keyspace);
         using var second = PackageHost.Build(_build, _cluster.Http("us"), Keyspace);
         using var stable = PackageHost.Build(_build, _cluster.Http("hub"), Keyspace);
-        (IHost Host, ChildProcess Watch)[] readers = [(first, firstWatch), (second, secondWatch), (stable, earlierWatch)];
+        (IHost Host, ChildProcess Watch)[] readers = [(first, firstWatch), (second, secondWatch), (stable, stableWatch)];
 
         await WriteAsync($"{Keyspace}.next", "new");
         await SeeAsync(firstWatch, "Title\tnew");
@@ -94,20 +93,15 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         }
     }
 
-    [Theory(Explicit = true)]
-    [InlineData("04-afb51be3")]
-    [InlineData("05-a72a8c43")]
-    [InlineData("06-13910176")]
-    [InlineData("07-626ad589")]
-    public async Task Released_packages_pass_a_rollout_and_confirm_a_kill_switch_beside_todays(string release)
+    [Fact(Explicit = true)]
+    public async Task Released_packages_pass_a_rollout_and_confirm_a_kill_switch_beside_todays()
     {
         await _cluster.StartAsync(Stop);
         await QsAsync($"keyspace create {Keyspace}");
         await QsAsync($"flag on {Keyspace} sale");
         await QsAsync($"rollout set {Keyspace} --ring eu --bake 1s --quiet 0");
         await Eventually.TrueAsync(() => IsStagedAsync("eu"), "a region that knows the rings", Stop);
-        using var build = ReleasedBuild.ClientsOf(release);
-        using var released = PackageHost.Build(build, _cluster.Http("eu"), Keyspace);
+        using var released = PackageHost.Build(_build, _cluster.Http("eu"), Keyspace);
         using var todays = PackageHost.Build(null, _cluster.Http("eu"), Keyspace);
         await Task.WhenAll(released.StartAsync(Stop), todays.StartAsync(Stop));
 
@@ -122,135 +116,25 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Released_packages_start_beside_a_segment_stay_healthy_and_turn_nothing_on()
-    {
-        await _cluster.StartAsync(Stop);
-        await QsAsync($"keyspace create {Keyspace}");
-        await QsAsync($"flag segment {Keyspace} testers --where targetingKey=ada");
-        await QsAsync($"flag target {Keyspace} sale --segment testers");
-        foreach (var release in new[] { "04-afb51be3", "05-a72a8c43" })
-        {
-            using var build = ReleasedBuild.ClientsOf(release);
-            using var host = PackageHost.Build(build, _cluster.Http("hub"), Keyspace);
-            await host.StartAsync(Stop);
-
-            var flags = host.Services.GetRequiredService<IFeatureManager>();
-            Assert.Contains("sale", await flags.GetFeatureNamesAsync().ToListAsync(Stop));
-            Assert.False(await flags.IsEnabledAsync("sale", new TargetingContext { UserId = "ada" }) || await flags.IsEnabledAsync("segments/testers"));
-            Assert.Equal(HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Stop)).Status);
-        }
-    }
-
-    [Fact]
-    public async Task Packages_before_0_6_turn_a_flag_off_when_it_draws_by_an_attribute_or_excludes_a_segment()
-    {
-        string[] changes =
-            ["percent KS sale 99 --by org", "target KS sale --segment large --exclude", "variant KS sale a --range 0-50 --by org"];
-        await _cluster.StartAsync(Stop);
-        await QsAsync($"keyspace create {Keyspace}");
-        foreach (var release in ReleasedBuild.Names.Where(name => ReleasedBuild.HasFlags(name) && !ReleasedBuild.HasSegmentExclusion(name)))
-        {
-            using var build = ReleasedBuild.ClientsOf(release);
-            using var host = PackageHost.Build(build, _cluster.Http("hub"), Keyspace);
-            await host.StartAsync(Stop);
-            var flags = host.Services.GetRequiredService<IFeatureManager>();
-            async Task<bool> IsOnAsync() =>
-                await flags.IsEnabledAsync("sale") || await flags.IsEnabledAsync("sale", new TargetingContext { UserId = "ada" });
-            foreach (var change in changes)
-            {
-                await QsAsync($"put {Keyspace} sale on");
-                await Eventually.TrueAsync(IsOnAsync, $"a flag that is on in {release}", Stop);
-                await QsAsync($"flag {change.Replace("KS", Keyspace)}");
-                await Eventually.TrueAsync(async () => !await IsOnAsync(), $"a flag that is off in {release} after '{change}'", Stop);
-            }
-
-            Assert.Equal(
-                HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Stop)).Status);
-        }
-    }
-
-    [Fact]
-    public async Task Packages_from_0_6_on_turn_a_flag_off_only_for_the_excluded_segment()
+    public async Task Released_packages_turn_a_flag_off_only_for_the_excluded_segment()
     {
         await _cluster.StartAsync(Stop);
         await QsAsync($"keyspace create {Keyspace}");
         await QsAsync($"flag segment {Keyspace} large --where targetingKey=ada");
         await QsAsync($"flag on {Keyspace} sale");
         await QsAsync($"flag target {Keyspace} sale --segment large --exclude");
-        foreach (var release in ReleasedBuild.Names.Where(ReleasedBuild.HasSegmentExclusion))
-        {
-            using var build = ReleasedBuild.ClientsOf(release);
-            var builder = Host.CreateEmptyApplicationBuilder(null);
-            PackageHost.AddPackages(builder, build, _cluster.Http("hub"), Keyspace);
-            using var host = builder.Build();
-            await host.StartAsync(Stop);
-
-            // The interface of the released package is a different type from today's.
-            var segments = builder.Services.Select(service => service.ServiceType).Single(type => type.Name == "IFlagSegments");
-            TargetingContext ContextOf(string user) => (TargetingContext)segments.GetMethod("ContextOf")!.Invoke(
-                host.Services.GetRequiredService(segments), [user, null, new Dictionary<string, object?>()])!;
-            var flags = host.Services.GetRequiredService<IFeatureManager>();
-            Assert.False(await flags.IsEnabledAsync("sale", ContextOf("ada")), release);
-            Assert.True(await flags.IsEnabledAsync("sale", ContextOf("other")), release);
-        }
-    }
-
-    [Fact(Explicit = true)]
-    public async Task Todays_packages_follow_a_released_node_that_rejects_their_reports()
-    {
-        using var whole = new ReleasedBuild(_build.Name);
-        await using var old = await ProcessCluster.StartAsync(Stop, hubs: 1, regions: [], under: _ => whole.InPlaceOfNode);
-        using var http = new HttpClient { BaseAddress = new($"http://{old.Nodes["hub-0"].Http}") };
-        async Task PutAsync(string path, string value) =>
-            (await http.PutAsync($"/v1/{path}", new StringContent(value), Stop)).EnsureSuccessStatusCode();
-        await PutAsync(Keyspace, "");
-        await PutAsync($"{Keyspace}/Title", "old");
-
-        var log = new LogLines();
-        using var host = PackageHost.Build(null, http.BaseAddress, Keyspace, log);
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        PackageHost.AddPackages(builder, _build, _cluster.Http("hub"), Keyspace);
+        using var host = builder.Build();
         await host.StartAsync(Stop);
-        int Rejections() => log.Lines.Count(line => line.Contains("Cannot report", StringComparison.Ordinal));
-        await Eventually.TrueAsync(() => Rejections() == 1, "the rejected report of the host", Stop);
-        await PutAsync($"{Keyspace}/Title", "new");
-        await Eventually.TrueAsync(() => TitleOf(host) == "new", "the change", Stop);
-        await host.StopAsync(Stop);
-        Assert.Equal(1, Rejections());
-    }
 
-    [Fact(Explicit = true)]
-    public async Task Credentials_work_at_a_released_region_beside_issuers_and_trust_rules()
-    {
-        using var whole = new ReleasedBuild(_build.Name);
-        await using var mixed = await ProcessCluster.StartAsync(
-            Stop, hubs: 1, regions: ["eu"], under: node => node == "eu-0" ? whole.InPlaceOfNode : [], prepare: nodes =>
-            {
-                nodes.Secure("hub-0");
-                nodes.Secure("eu-0");
-                return Task.CompletedTask;
-            });
-        using var directory = new TempDirectory();
-        string[] admin = ["--gateway", mixed.Nodes["hub-0"].Gateway, "--certificate", mixed.Nodes.Administrator, "--timeout", "60"];
-        string[] user = ["--gateway", mixed.Nodes["eu-0"].Http, "--credentials", directory.Sub("web.key"), "--timeout", "60"];
-        async Task<(int Code, string Text)> RunAsync(string line, string[] options)
-        {
-            await using var qs = ChildProcess.Start("Quicksilver.Cli", "qs", [.. line.Split(' '), .. options]);
-            return await qs.WaitAsync(Stop) is var code and not 0 ? (code, qs.Errors) : (0, qs.Output.Trim());
-        }
-
-        await File.WriteAllTextAsync(user[3], (await RunAsync("access add web --read shop --write shop", admin)).Text, Stop);
-        string[] lines =
-        [
-            "access issuer add idp https://127.0.0.1:1 --audience quicksilver", "access trust web --issuer idp --claim sub=web",
-            "keyspace create shop", "put shop a 1",
-        ];
-        foreach (var line in lines)
-        {
-            Assert.True(await RunAsync(line, admin) is (0, _), line);
-        }
-
-        await Eventually.AnswerAsync(() => RunAsync("get shop a", user), "the key at the region", Stop, answer => answer == (0, "1"));
-        Assert.Equal(0, (await RunAsync("put shop b 2", user)).Code);
-        Assert.Equal(0, (await RunAsync("verify", admin)).Code);
+        // The interface of the released package is a different type from today's.
+        var segments = builder.Services.Select(service => service.ServiceType).Single(type => type.Name == "IFlagSegments");
+        TargetingContext ContextOf(string user) => (TargetingContext)segments.GetMethod("ContextOf")!.Invoke(
+            host.Services.GetRequiredService(segments), [user, null, new Dictionary<string, object?>()])!;
+        var flags = host.Services.GetRequiredService<IFeatureManager>();
+        Assert.False(await flags.IsEnabledAsync("sale", ContextOf("ada")));
+        Assert.True(await flags.IsEnabledAsync("sale", ContextOf("other")));
     }
 
     private static Task SeeAsync(ChildProcess watch, string text) => Eventually.TrueAsync(

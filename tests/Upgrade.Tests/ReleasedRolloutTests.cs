@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -47,8 +48,7 @@ public sealed class ReleasedRolloutTests
 
         // One step at the feature level of the release, and one at today's.
         await PassRingAsync(1);
-        var (code, said) = await cluster.HubAsync(Hub, [Hub], Stop, "upgrade");
-        Assert.True(code == 0, said);
+        await RaiseLevelAsync(cluster, admin);
         await PassRingAsync(2);
         Assert.Equal("new", await PriceAsync(admin, "running.stable"));
 
@@ -67,7 +67,7 @@ public sealed class ReleasedRolloutTests
     [MemberData(nameof(Builds))]
     public async Task A_restore_keeps_the_trust_rules_and_takes_the_running_rollout_back(string name)
     {
-        using var build = new ReleasedBuild(name);
+        using var build = ReleasedBuild.DataOf(name);
         await using var cluster = await ReleasedFeatureTests.StartAsync(async nodes =>
         {
             await using var qs = ChildProcess.Start(
@@ -86,6 +86,16 @@ public sealed class ReleasedRolloutTests
 
         var rule = await admin.Keyspace(AccessRows.Keyspace.Value).GetAsync($"{AccessRows.TrustPrefix}job", cancellation: Stop);
         Assert.Equal("company sub=job", rule!.Text.Trim());
+    }
+
+    /// <summary>A secured hub needs a certificate mode first. The first attempt raises an old hub to the level that can store one.</summary>
+    /// <remarks>The commands of <c>qs</c> would each wait for the regions that the data names.</remarks>
+    private static async Task RaiseLevelAsync(ProcessCluster cluster, QuicksilverClient admin)
+    {
+        await using var hub = cluster.Administrator;
+        await hub.UpgradeAsync(Eventually.Deadline, Stop);
+        await admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(CertificateRow.Key, "all", cancellation: Stop);
+        Assert.Null(await hub.UpgradeAsync(Eventually.Deadline, Stop));
     }
 
     private static async Task<string> PriceAsync(QuicksilverClient client, string keyspace) =>

@@ -6,8 +6,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: rollouts that began on version 0.3 end rightly during the upgrade, by the reports of its packages. Method: its hub and region as
-/// processes, which are replaced one after the other, while applications with its packages keep running.
+/// Goal: rollouts that began on the last release end rightly during the upgrade, by the reports of its packages. Method: its hub and
+/// region as processes, which are replaced one after the other, while applications with its packages keep running.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class RolloutUpgradeTests
@@ -17,7 +17,7 @@ public sealed class RolloutUpgradeTests
     [Fact(Explicit = true)]
     public async Task A_good_change_arrives_a_bad_one_stops_and_a_revert_ends_an_old_hold()
     {
-        using var build = new ReleasedBuild("04-afb51be3");
+        using var build = new ReleasedBuild(Releases.Last);
         HashSet<string> upgraded = [];
         await using var cluster = await ProcessCluster.StartAsync(
             Stop, hubs: 1, regions: ["eu"], under: node => upgraded.Contains(node) ? [] : build.InPlaceOfNode);
@@ -55,8 +55,8 @@ public sealed class RolloutUpgradeTests
         async Task RejectAsync()
         {
             await Eventually.AnswerAsync(
-                () => OldQsAsync("readers bad --json"), "the reports of both packages", Stop,
-                readers => readers.Split("\"healthy\"").Length == 3);
+                () => OldQsAsync("readers bad --json"), "the report of the application", Stop,
+                readers => readers.Contains("\"healthy\"", StringComparison.Ordinal));
             await PutAsync("bad.next", "not a flag");
             Assert.Contains("failed in region eu", (await ReachAsync("bad", RolloutPhase.Held)).Reason, StringComparison.Ordinal);
         }

@@ -1,4 +1,3 @@
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
@@ -12,28 +11,17 @@ public sealed class UpgradeTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
-
-    [Theory(Explicit = true)]
-    [MemberData(nameof(Builds))]
-    public async Task Nodes_are_upgraded_one_by_one_and_no_call_fails(string build)
+    [Fact(Explicit = true)]
+    public async Task Nodes_are_upgraded_one_by_one_and_no_call_fails()
     {
-        using var old = new ReleasedBuild(build);
+        using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
 
         // People upgrade in any order: programs may be newer than all nodes.
         var gateway = mixed.Cluster.Nodes["eu-0"].Gateway;
         Assert.Equal(CompatibilityTests.Seen, (await Application.RunAsync(gateway, "todays-client", Stop)).TrimEnd());
-        using var flags = ReleasedBuild.HasFlags(build) ? await FlagApplications.StartAsync(old, mixed.Cluster.Nodes["eu-0"].Http) : null;
+        using var flags = await FlagApplications.StartAsync(old, mixed.Cluster.Nodes["eu-0"].Http);
         await using var load = await mixed.LoadAsync(Stop);
-
-        // What the nodes do not know yet is said at once, and not tried until the deadline.
-        if (!ReleasedBuild.HasFeatures(build))
-        {
-            await using var client = mixed.Cluster.Connect(TimeSpan.FromMinutes(10), "eu-0");
-            var unknown = await Assert.ThrowsAsync<QuicksilverException>(async () => await client.Keyspace(Load.OtherKeyspace).History.GetAsync("k", new(1_000_000), Stop));
-            Assert.Contains("not supported by this node's version", unknown.Message, StringComparison.Ordinal);
-        }
 
         // As the manual says: regions first, and the leader of the hub last.
         var leader = await mixed.Cluster.LeaderAsync(Stop);
@@ -43,20 +31,15 @@ public sealed class UpgradeTests
             await mixed.ReplaceAsync(node, null, load, Stop);
         }
 
-        await (flags?.CheckAsync("after") ?? Task.CompletedTask);
+        await flags.CheckAsync("after");
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
     }
 
-    /// <summary>Version 0.3 is the last one that cannot read compressed states.</summary>
-    [Theory(Explicit = true)]
-    [InlineData("04-afb51be3")]
-    [InlineData("05-a72a8c43")]
-    [InlineData("06-13910176")]
-    [InlineData("07-626ad589")]
-    public async Task A_cluster_that_goes_back_restores_the_backup_that_was_made_in_between(string build)
+    [Fact(Explicit = true)]
+    public async Task A_cluster_that_goes_back_restores_the_backup_that_was_made_in_between()
     {
-        using var old = new ReleasedBuild(build);
+        using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
         var (nodes, backup) = (mixed.Cluster.Nodes, mixed.Cluster.Sub("backup"));
         await using var load = await mixed.LoadAsync(Stop);
@@ -99,7 +82,7 @@ public sealed class UpgradeTests
     [InlineData("hub-2 hub-1 hub-0 eu-0 eu-2 eu-1")]
     public async Task A_sharded_region_is_upgraded_one_node_at_a_time_and_no_call_fails(string order)
     {
-        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 3, Stop);
         await using var load = await mixed.LoadAsync(Stop);
         await ShardAsync(mixed, old, "set", "eu", "--owners", "eu-1,eu-2", "--copies", "1");
@@ -133,11 +116,10 @@ public sealed class UpgradeTests
             $"qs region shard {args[0]}", Stop, found: () => errors);
     }
 
-    /// <summary>Upgrades that somebody thinks better of, in any order, from every released build.</summary>
     [Fact(Explicit = true)]
     public async Task The_feature_level_is_not_reported_as_raised_while_the_leader_is_old()
     {
-        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
         string[] hubs = [.. mixed.Cluster.Nodes.Hubs];
         var (code, said) = await mixed.Cluster.HubAsync("hub-0", hubs, Stop, "upgrade");
@@ -157,42 +139,39 @@ public sealed class UpgradeTests
     public async Task Nodes_are_upgraded_and_taken_back_in_any_order_and_no_call_fails()
     {
         var rounds = Soak.Rounds(3);
-        foreach (var name in ReleasedBuild.Names)
+        using var old = new ReleasedBuild(Releases.Last);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop);
+        await using var load = await mixed.LoadAsync(Stop);
+
+        // What its processes cost would be a sixth of the fast test.
+        await QsTour.WorksAsync(args => mixed.Cluster.StartQs("eu-0", args), Load.OtherKeyspace, mixed.Cluster.Nodes.Layout.Nodes.Count, Stop);
+        for (var round = 0; round < rounds; round++)
         {
-            using var old = new ReleasedBuild(name);
-            await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop);
-            await using var load = await mixed.LoadAsync(Stop);
-
-            // What its processes cost would be a sixth of the fast test.
-            await QsTour.WorksAsync(args => mixed.Cluster.StartQs("eu-0", args), Load.OtherKeyspace, mixed.Cluster.Nodes.Layout.Nodes.Count, Stop);
-            for (var round = 0; round < rounds; round++)
+            var random = new Random(round);
+            string[] order = [.. mixed.Cluster.Nodes.Layout.Nodes.Select(node => node.Node)];
+            random.Shuffle(order);
+            foreach (var node in order)
             {
-                var random = new Random(round);
-                string[] order = [.. mixed.Cluster.Nodes.Layout.Nodes.Select(node => node.Node)];
-                random.Shuffle(order);
-                foreach (var node in order)
+                await mixed.ReplaceAsync(node, null, load, Stop);
+
+                // The last one stays: with it the upgrade is complete.
+                if (node != order[^1] && random.Next(2) == 0)
                 {
+                    await mixed.ReplaceAsync(node, old, load, Stop);
                     await mixed.ReplaceAsync(node, null, load, Stop);
-
-                    // The last one stays: with it the upgrade is complete.
-                    if (node != order[^1] && random.Next(2) == 0)
-                    {
-                        await mixed.ReplaceAsync(node, old, load, Stop);
-                        await mixed.ReplaceAsync(node, null, load, Stop);
-                    }
-                }
-
-                if (round < rounds - 1)
-                {
-                    foreach (var node in order)
-                    {
-                        await mixed.ReplaceAsync(node, old, load, Stop);
-                    }
                 }
             }
 
-            await mixed.FinishAsync(load, Stop);
-            await mixed.EndAsync(load, Stop);
+            if (round < rounds - 1)
+            {
+                foreach (var node in order)
+                {
+                    await mixed.ReplaceAsync(node, old, load, Stop);
+                }
+            }
         }
+
+        await mixed.FinishAsync(load, Stop);
+        await mixed.EndAsync(load, Stop);
     }
 }

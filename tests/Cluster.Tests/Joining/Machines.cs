@@ -15,7 +15,6 @@ internal sealed class Machines : IAsyncDisposable
     private readonly Dictionary<string, string> _commands = [];
     private readonly Dictionary<string, ChildProcess> _nodes = [];
     private readonly int _network;
-    private bool _hasOtherPrograms;
 
     /// <param name="network">The second byte of the addresses. Each test has its own, because the nodes use their default ports.</param>
     public Machines(int network)
@@ -29,14 +28,8 @@ internal sealed class Machines : IAsyncDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>Replaces the two programs on all machines. A running node keeps its program until its next start.</summary>
-    public void Install(string node, string qs)
-    {
-        Array.ForEach(Directory.GetFiles(_directory.Sub("bin")), File.Delete);
-        File.CreateSymbolicLink(_directory.Sub("bin/quicksilver"), node);
-        File.CreateSymbolicLink(_directory.Sub("bin/qs"), qs);
-        _hasOtherPrograms = true;
-    }
+    /// <summary>A command under which every shell starts, such as <c>env NAME=VALUE</c>.</summary>
+    public IReadOnlyList<string> Under { get; init; } = [];
 
     /// <summary>Puts the real addresses into a text of the guide.</summary>
     public string Localize(string text) => text.Replace("10.0.0.", $"127.{_network}.0.").Replace("10.1.0.", $"127.{_network}.1.");
@@ -81,8 +74,15 @@ internal sealed class Machines : IAsyncDisposable
 
     public Task StartAsync(params string[] machines)
     {
-        Array.ForEach(machines, machine => _nodes[machine] = Start(machine, $"exec {CommandOf(machine)}"));
+        Array.ForEach(machines, machine => _nodes[machine] = Start(machine, $"exec {_commands[machine]}"));
         return Task.WhenAll(machines.Select(machine => _nodes[machine].WaitForOutputAsync("is ready", Stop)));
+    }
+
+    /// <summary>Starts the nodes of machines whose files the test has put in place.</summary>
+    public Task BootAsync(params string[] machines)
+    {
+        Array.ForEach(machines, machine => _commands[machine] = "quicksilver --config node/settings.json");
+        return StartAsync(machines);
     }
 
     public async Task KillAsync(params string[] machines)
@@ -102,10 +102,6 @@ internal sealed class Machines : IAsyncDisposable
         Array.ForEach(machines, machine => Directory.Delete(PathOf(machine), recursive: true));
     }
 
-    /// <summary>The printed command names the program that printed it, which may have been replaced.</summary>
-    private string CommandOf(string machine) =>
-        _hasOtherPrograms ? $"quicksilver --config {_commands[machine].Split(" --config ")[1]}" : _commands[machine];
-
     private ChildProcess Start(string machine, string line)
     {
         var home = Directory.CreateDirectory(PathOf(machine)).FullName;
@@ -114,7 +110,8 @@ internal sealed class Machines : IAsyncDisposable
             ["HOME"] = home, ["QUICKSILVER_LOGIN"] = "", ["XDG_CONFIG_HOME"] = "",
             ["PATH"] = $"{_directory.Sub("bin")}:{Environment.GetEnvironmentVariable("PATH")}",
         };
-        return ChildProcess.StartFile("bash", ["-ec", line], variables, home);
+        string[] command = [.. Under, "bash", "-ec", line];
+        return ChildProcess.StartFile(command[0], command[1..], variables, home);
     }
 
     public async ValueTask DisposeAsync()

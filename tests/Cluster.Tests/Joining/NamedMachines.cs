@@ -46,8 +46,7 @@ internal sealed class NamedMachines : IAsyncDisposable
     /// <param name="command">The arguments of <c>init</c> or <c>join</c>.</param>
     public static string Setup(string machine, string command) => $"\"$NODE\" {command} --address {machine}.test --directory node";
 
-    public void Boot(string machine, string program = "$NODE") =>
-        _nodes.Add(machine, Start(machine, $"exec \"{program}\" --config node/settings.json"));
+    public void Boot(string machine) => _nodes.Add(machine, Start(machine, "exec \"$NODE\" --config node/settings.json"));
 
     public async Task StopAsync(string machine)
     {

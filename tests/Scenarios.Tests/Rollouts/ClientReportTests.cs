@@ -101,7 +101,7 @@ public sealed class ClientReportTests(SharedCluster shared)
         await UntilAsync("slow", reader => reader.Problem != "" && reader.Revision >= changed.Revision);
     }
 
-    /// <summary>The calls are those of version 0.3. <c>StrandedClientTests</c> has its real client.</summary>
+    /// <summary>The calls are those of version 0.3.</summary>
     [Theory]
     [InlineData("grains")]
     [InlineData("http")]

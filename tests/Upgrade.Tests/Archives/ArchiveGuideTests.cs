@@ -86,7 +86,7 @@ public sealed class ArchiveGuideTests
     }
 
     [Fact(Explicit = true)]
-    public async Task A_machine_of_version_06_with_two_nodes_upgrades_goes_back_and_survives_failed_upgrades()
+    public async Task A_machine_of_the_last_release_with_two_nodes_upgrades_goes_back_and_survives_failed_upgrades()
     {
         await using var network = await SystemdMachine.StartNetworkAsync();
         await using var machine = SystemdMachine.Boot(network);
@@ -169,10 +169,10 @@ public sealed class ArchiveGuideTests
         await machine.RunAsync("sudo rm -r /opt/quicksilver/inside");
     }
 
-    /// <summary>As the guide of that version says. A second node is set up by hand, with a drop-in and with units that require it.</summary>
+    /// <summary>Installs the release without its archive. A second node is set up by hand, with a drop-in and with units that require it.</summary>
     private static async Task InstallReleasedAsync(SystemdMachine machine)
     {
-        using var old = new ReleasedBuild("07-626ad589");
+        using var old = new ReleasedBuild(Releases.Last);
         old.PublishNode(machine.PathOf("/srv/published"));
         await machine.RunAsync($"""
             sudo mkdir -p /opt; mount -t tmpfs -o size=2g,mode=755 opt /opt; umask 022

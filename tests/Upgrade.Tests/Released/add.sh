@@ -3,35 +3,20 @@
 #   Released/add.sh COMMIT [FIRST-OF-FIFTY-FREE-PORTS]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
-here=$PWD
+. ./recording.sh
 commit=$(git rev-parse --short=8 "${1:?usage: add.sh COMMIT [PORT]}^{commit}")
 port=${2:-23000}
 previous=$(ls -d [0-9]*/ | tail -n 1)
 name=$(printf '%02d-%s' $((10#${previous%%-*} + 1)) "$commit")
-work=$(mktemp -d)
-node='' issuer=''
-cleanup() {
-    kill -KILL $node $issuer 2>/dev/null || true
-    git worktree remove --force "$work/source" 2>/dev/null || true
-    rm -rf "$work"
-}
-trap cleanup EXIT
-
-echo "Building $commit ..."
-git worktree add --quiet --detach "$work/source" "$commit"
-cd "$work/source"
-for project in src/Silo src/Cli; do
-    dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false
-done
-bin=$work/source/artifacts/bin
+begin_recording "$name"
 
 echo "Writing data ..."
 mkdir "$work/data"
 silo=(--Quicksilver:Development:{DataDirectory="$work/data",GatewayPort="$port",SiloPort=$((port + 10)),HttpPort=$((port + 20)),RaftPort=$((port + 30))})
 silo+=(--Quicksilver:Development:DashboardPort=$((port + 40)))
-"$bin/Quicksilver.Silo/release/Quicksilver.Orleans.Silo" "${silo[@]}" >"$work/log" 2>&1 &
+"$bin/quicksilver" "${silo[@]}" >"$work/log" 2>&1 &
 node=$!
-qs() { "$bin/Quicksilver.Cli/release/qs" "$@" --gateway "127.0.0.1:$port" --timeout 60; }
+qs() { "$bin/qs" "$@" --gateway "127.0.0.1:$port" --timeout 60; }
 for _ in $(seq 60); do
     grep -q 'Ctrl-C stops it' "$work/log" && break
     sleep 1
@@ -84,11 +69,10 @@ for _ in $(seq 60); do
 done
 kill -TERM "$node"
 wait "$node"
-node=
 
 # Beside a sharded region all nodes hash stubs in place of values, so the hub alone has another hash.
 cp -r "$work/data/hub-0" "$work/alone"
-"$bin/Quicksilver.Silo/release/Quicksilver.Orleans.Silo" --Quicksilver:{Role=hub,NodeId=hub-0,DataDirectory="$work/alone"} \
+"$bin/quicksilver" --Quicksilver:{Role=hub,NodeId=hub-0,DataDirectory="$work/alone"} \
     --Quicksilver:Ports:{Gateway="$port",Silo=$((port + 10)),Http=$((port + 20))} --Quicksilver:Hub:Members=hub-0=127.0.0.1:$((port + 30)) >"$work/log" 2>&1 &
 node=$!
 for _ in $(seq 60); do
@@ -117,7 +101,6 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=issuer -addext subjectAltNam
 modulus=$(openssl rsa -in "$features/issuer.key" -noout -modulus | cut -d= -f2 | basenc --base16 -d | basenc --base64url -w 0 | tr -d =)
 echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" >"$work/keys"
 (cd "$work" && exec openssl s_server -quiet -WWW -accept "127.0.0.1:$((port + 45))" -cert issuer.pem -key "$features/issuer.key") &
-issuer=$!
 qs access issuer add company https://issuer.example --audience quicksilver --ca "$work/issuer.pem" \
     --keys-url "https://127.0.0.1:$((port + 45))/keys"
 qs access trust job --issuer company --claim sub=job
@@ -130,19 +113,17 @@ done
 qs backup "$features/staged-backup"
 kill -TERM "$node"
 wait "$node"
-node=
 mkdir "$features/staged"
 mv "$work/alone" "$features/staged/hub-0"
 
-mkdir "$here/$name"
-cd "$here/$name"
-tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
-manifests=$work/source/infra/kubernetes
-tar --sort=name --owner=0 --group=0 --numeric-owner -czf kubernetes.tar.gz -C "$manifests" $(ls "$manifests")
-tar --sort=name --owner=0 --group=0 --numeric-owner --dereference -czf chart.tar.gz -C "$work/source/infra/chart" .
-tar --sort=name --owner=0 --group=0 --numeric-owner -czf azure.tar.gz -C "$work/source/infra/azure" .
-head -n 1 "$work/verified" >verified.json
-head -n 1 "$work/verified-hub" >verified-hub.json
-"$here/build.sh" "$name"
-(cd "$here/../../../artifacts/released/$name" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >libraries.txt
-echo "Added $name: $(du -sh . | cut -f 1)."
+mkdir "$folder"
+pack data "$work/data"
+head -n 1 "$work/verified" >"$folder/verified.json"
+head -n 1 "$work/verified-hub" >"$folder/verified-hub.json"
+(cd "$bin" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >"$folder/libraries.txt"
+./record-hub.sh "$name" killed
+./record-machines.sh "$name"
+
+# The tests compare only the API of the newest release.
+rm -f "$previous"/{libraries.txt,api-suppressions.xml}
+echo "Added $name: $(du -sh "$folder" | cut -f 1)."

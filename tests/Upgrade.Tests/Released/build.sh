@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds releases from their commits into artifacts/released/NAME, unless they are there. See README.md.
-#   Released/build.sh NAME...           such as 06-13910176
-#   Released/build.sh NAME.clients      only qs, the client libraries and the application, in half the time
-#   Released/build.sh                   what the integration tests need
+# Builds a release from its commit into artifacts/released/NAME, unless it is there. See README.md.
+#   Released/build.sh                   the newest release, which is all that the tests need
+#   Released/build.sh NAME              such as 08-7ce1909a
+#   Released/build.sh NAME.programs     only the node and qs, to record data with an older release
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 here=$PWD
@@ -37,7 +37,7 @@ END
 }
 
 build() {
-    local release=${1%.clients} output=$cache/$1 program
+    local release=${1%.programs} output=$cache/$1 program
     local commit=${release#*-}
     if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
         echo "The release $1 needs git, and a clone with the commit $commit (git fetch --unshallow)." >&2
@@ -49,23 +49,22 @@ build() {
     cd "$work/$1"
     git -C "$root" archive "$commit" | tar -x
     cp "$root/global.json" .
-    add_application
 
     # The tests load these libraries only on the newest runtime.
     sed -i 's|<TargetFrameworks>net8.0;|<TargetFrameworks>|' src/*/*.csproj
 
-    local projects=(src/Cli src/FeatureManagement application)
-    local programs=(Quicksilver.Cli/release/qs application/release/application)
+    local projects=(src/Cli src/Silo)
+    local programs=(Quicksilver.Cli/release/qs Quicksilver.Silo/release/Quicksilver.Orleans.Silo)
     if [ "$1" = "$release" ]; then
-        projects+=(src/Silo src/TestServer src/Aspire)
-        programs+=(Quicksilver.Silo/release/Quicksilver.Orleans.Silo)
+        add_application
+        projects+=(src/FeatureManagement src/TestServer src/Aspire application)
+        programs+=(application/release/application)
     fi
 
-    # Early releases lack some of these projects.
     shopt -s nullglob
     {
         echo '<Solution>'
-        find "${projects[@]}" -maxdepth 1 -name '*.csproj' -printf '<Project Path="%p" />\n' 2>/dev/null || true
+        find "${projects[@]}" -maxdepth 1 -name '*.csproj' -printf '<Project Path="%p" />\n'
         echo '</Solution>'
     } >released.slnx
     dotnet build released.slnx -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
@@ -86,17 +85,11 @@ build() {
     echo "$recipe" >"$output/recipe"
 }
 
-if [ $# -eq 0 ]; then
-    # The integration tests use only the data of the first release, and run only the nodes of the newest.
-    releases=([0-9]*)
-    between=("${releases[@]:1:${#releases[@]}-2}")
-    set -- "${between[@]/%/.clients}" "${releases[-1]}"
-fi
+releases=([0-9]*)
+name=${1:-${releases[-1]}}
 mkdir -p "$cache"
 
 # Several tests may ask for a release at once. The servers that a build leaves running must not inherit the lock.
 exec 9>"$cache/lock"
 flock 9
-for name in "$@"; do
-    is_built "$name" || build "$name"
-done
+is_built "$name" || build "$name"

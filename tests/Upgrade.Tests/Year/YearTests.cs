@@ -27,7 +27,7 @@ public sealed class YearTests
     [Fact(Explicit = true)]
     public async Task A_released_cluster()
     {
-        using var old = new ReleasedBuild("07-626ad589");
+        using var old = new ReleasedBuild(Releases.Last);
         var today = new Programs(await HostPrograms.NodeAsync(), HostPrograms.Qs);
         await RunAsync(
             today, new(old.PathOf("Quicksilver.Orleans.Silo"), old.PathOf("qs")), seed: 3,
@@ -67,6 +67,12 @@ public sealed class YearTests
         try
         {
             await using var application = await FoundAsync(site);
+            if (released is not null)
+            {
+                // Without a chosen mode, the hub refuses the last step of the upgrade.
+                await site.Hub[0].RunAsync("qs access certificates all");
+            }
+
             var (events, oracle, count) = (new Procedures(site, application, today), new StatusOracle(site, application), 0);
             await events.GrowHubAsync();
             await events.JoinAsync();

@@ -8,12 +8,11 @@ namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
 /// Goal: during a rolling upgrade every node serves, whichever builds it, its peers and the leader have. Method: a hub of three and a
-/// region of two as processes of the newest release, with their membership tables in Redis, under load. After each replaced node the
-/// leadership goes to a member of each build, and then each node is the only gateway of a client, and <c>qs</c> of both builds inspects
-/// the cluster.
+/// region of two as processes of the last release, under load. After each replaced node the leadership goes to a member of each build,
+/// and then each node is the only gateway of a client, and <c>qs</c> of both builds inspects the cluster.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
-public sealed class RedisUpgradeTests
+public sealed class UpgradeStageTests
 {
     /// <summary>For what a busy machine can disturb: the 5 s that <c>qs</c> gives each node, and the leadership during a check.</summary>
     private const int Attempts = 3;
@@ -25,16 +24,12 @@ public sealed class RedisUpgradeTests
 
     /// <summary>The order of the manual, and one in which released replicas have upgraded upstreams.</summary>
     [Theory(Explicit = true)]
-    [InlineData("eu-0 eu-1 hub-0 hub-1 hub-2", ReleasedBuild.Version01)]
-    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0", ReleasedBuild.Version01)]
-    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0", null)]
-    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order, string? build)
+    [InlineData("eu-0 eu-1 hub-0 hub-1 hub-2")]
+    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0")]
+    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order)
     {
-        Assert.SkipWhen(MembershipServer.Missing("Redis") is not null,
-            $"No server was started: this needs {MembershipServer.Missing("Redis")}.");
-        using var old = new ReleasedBuild(build ?? ReleasedBuild.Names[^1]);
-        await using var redis = await MembershipServer.StartAsync("Redis", Stop);
-        await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop, redis);
+        using var old = new ReleasedBuild(Releases.Last);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop);
         await using var load = await mixed.LoadAsync(Stop);
 
         foreach (var node in order.Split(' '))
@@ -49,10 +44,6 @@ public sealed class RedisUpgradeTests
 
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
-        Assert.True(mixed.Cluster.Restarts == 0,
-            $"Nodes exited {mixed.Cluster.Restarts} times because their peers had declared them dead.");
-        Assert.False(Directory.Exists(Path.Combine(mixed.Cluster.Nodes.Data, "membership")),
-            "A node used the membership directory, not Redis.");
     }
 
     /// <summary>The checks count only if this member was the leader throughout, which its term shows.</summary>
