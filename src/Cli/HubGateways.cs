@@ -61,7 +61,7 @@ internal sealed class HubGateways(AdminContext context)
     {
         try
         {
-            return File.Exists(path) ? TextFile.Read(path, isStrict: false) : "";
+            return File.Exists(path) ? TextFile.Read(path, isStrict: false, open: ServiceUser.OpenRead) : "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

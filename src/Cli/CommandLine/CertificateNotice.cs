@@ -19,7 +19,7 @@ internal static class CertificateNotice
                 return;
             }
 
-            using var certificate = X509Certificate2.CreateFromPem(File.ReadAllText(path));
+            using var certificate = X509Certificate2.CreateFromPem(ServiceUser.ReadAllText(path));
             var now = run.Time.GetUtcNow();
             var end = new DateTimeOffset(certificate.NotAfter);
             if (now < end && now >= CertificateEnd.AnnouncedFrom(certificate, end))

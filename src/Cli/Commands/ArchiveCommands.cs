@@ -61,7 +61,7 @@ internal static class ArchiveCommands
 
         RequireUnused(archive);
         var bytes = DataArchives.BytesOf(archive);
-        archive.Delete(recursive: true);
+        ServiceUser.Use(archive.FullName, () => archive.Delete(recursive: true));
         if (run.Json)
         {
             WriteJson(run, archive, bytes);
@@ -91,7 +91,7 @@ internal static class ArchiveCommands
         {
             if (File.Exists(nodeLock))
             {
-                File.Open(nodeLock, FileMode.Open, FileAccess.Read, FileShare.None).Dispose();
+                ServiceUser.Use(nodeLock, () => File.Open(nodeLock, FileMode.Open, FileAccess.Read, FileShare.None)).Dispose();
             }
         }
         catch (IOException e) when (LocalDisk.IsLocked(e))

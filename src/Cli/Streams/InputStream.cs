@@ -1,4 +1,5 @@
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Streams;
 
@@ -24,8 +25,8 @@ internal sealed class InputStream : ForwardStream
             throw new IOException($"'{path}' is a directory. Name a file in it.");
         }
 
-        var stream = await Task.Run(() => new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 1), CancellationToken.None)
-            .WaitAsync(cancellation);
+        FileStream Open() => new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 1);
+        var stream = await Task.Run(() => ServiceUser.Use(path, Open), CancellationToken.None).WaitAsync(cancellation);
         return stream.CanSeek ? stream : new InputStream(stream);
     }
 

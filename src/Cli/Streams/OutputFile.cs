@@ -33,18 +33,19 @@ internal static class OutputFile
         try
         {
             // On disk before it gets its name: after a power failure there must be no empty file in the place of an old one.
-            await using (var stream = new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.None, 1, FileOptions.WriteThrough))
+            await using (var stream = ServiceUser.Use(
+                path, () => new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.None, 1, FileOptions.WriteThrough)))
             {
                 PrivateFiles.CopyMode(target, stream.SafeFileHandle);
                 await write(stream);
             }
 
-            LocalDisk.Replace(partial, target);
+            ServiceUser.Use(path, () => LocalDisk.Replace(partial, target));
         }
         catch
         {
             // What is not whole is of no use, and may be secret.
-            File.Delete(partial);
+            ServiceUser.Use(path, () => File.Delete(partial));
             throw;
         }
     }
@@ -52,7 +53,8 @@ internal static class OutputFile
     private static async Task WriteIntoAsync(string path, Func<Stream, Task> write, CancellationToken cancellation)
     {
         // A named pipe opens when somebody reads it.
-        var stream = await Task.Run(() => new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 1), CancellationToken.None).WaitAsync(cancellation);
+        FileStream Open() => new(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 1);
+        var stream = await Task.Run(() => ServiceUser.Use(path, Open), CancellationToken.None).WaitAsync(cancellation);
         await using (stream)
         {
             if (stream.CanSeek && !FileKind.IsSpecial(path))

@@ -18,7 +18,7 @@ internal static class RestoreCopy
         // A node that was started during a restore leaves these when it refuses to run.
         string[] left = Directory.Exists(Path.Combine(data, BackupReader.RestoreDirectory)) ? [DataArchives.LockName, "generation"] : [];
         List<string> others = Directory.Exists(data)
-            ? [.. Directory.EnumerateFileSystemEntries(data).Select(entry => Path.GetFileName(entry))
+            ? [.. ServiceUser.Use(data, () => Directory.GetFileSystemEntries(data)).Select(entry => Path.GetFileName(entry))
                 .Where(name => name is not (BackupReader.RestoreDirectory or "lost+found")).Except(left).Order(StringComparer.Ordinal)]
             : [];
         if (others.Count > 0)
@@ -36,18 +36,18 @@ internal static class RestoreCopy
         var restore = PrivateFiles.CreateDirectory(Path.Combine(data, BackupReader.RestoreDirectory));
 
         // First: without it no node starts with what is here.
-        File.Delete(Path.Combine(restore.FullName, BackupReader.PlanFile));
+        ServiceUser.Delete(Path.Combine(restore.FullName, BackupReader.PlanFile));
         DurableNames.Flush(restore.FullName);
         var names = needed.Select(file => file.Name).ToHashSet();
-        foreach (var entry in restore.GetFileSystemInfos())
+        foreach (var entry in ServiceUser.Use(restore.FullName, restore.GetFileSystemInfos))
         {
             if (entry is DirectoryInfo directory)
             {
-                directory.Delete(recursive: true);
+                ServiceUser.Use(directory.FullName, () => directory.Delete(recursive: true));
             }
             else if (!names.Contains(entry.Name))
             {
-                entry.Delete();
+                ServiceUser.Delete(entry.FullName);
             }
         }
     }

@@ -25,7 +25,9 @@ internal static class TextFile
     /// </summary>
     /// <param name="isStrict">False for a format whose data is ASCII, so that only a comment can be <see cref="Undecodable"/>.</param>
     /// <param name="keepsBlanks">True for a format in which blanks at the end of a line can be data.</param>
-    public static string Read(string path, bool isStrict, bool keepsBlanks = false) => Decode(ReadBytes(path), isStrict, keepsBlanks);
+    /// <param name="open">Null opens the file with the rights of the process.</param>
+    public static string Read(string path, bool isStrict, bool keepsBlanks = false, Func<string, FileStream>? open = null) =>
+        Decode(ReadBytes(path, open ?? File.OpenRead), isStrict, keepsBlanks);
 
     /// <summary>As <see cref="Read"/>, for the bytes of a file.</summary>
     public static string Decode(byte[] bytes, bool isStrict, bool keepsBlanks = false)
@@ -46,11 +48,11 @@ internal static class TextFile
     }
 
     /// <summary>As <see cref="Read"/>; a <see cref="FormatException"/>, also one of <paramref name="parse"/>, names the file.</summary>
-    public static T Parse<T>(string path, bool isStrict, Func<string, T> parse, bool keepsBlanks = false)
+    public static T Parse<T>(string path, bool isStrict, Func<string, T> parse, bool keepsBlanks = false, Func<string, FileStream>? open = null)
     {
         try
         {
-            return parse(Read(path, isStrict, keepsBlanks));
+            return parse(Read(path, isStrict, keepsBlanks, open));
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
@@ -110,10 +112,10 @@ internal static class TextFile
     };
 
     /// <summary>To the end, whatever the length is said to be: it may be a pipe.</summary>
-    private static byte[] ReadBytes(string path)
+    private static byte[] ReadBytes(string path, Func<string, FileStream> open)
     {
         // The runtime reports a directory as a lack of rights.
-        using var file = Directory.Exists(path) ? throw new IOException($"'{path}' is a directory, not a file.") : File.OpenRead(path);
+        using var file = Directory.Exists(path) ? throw new IOException($"'{path}' is a directory, not a file.") : open(path);
         using var all = new MemoryStream();
         var buffer = new byte[4096];
         for (int read; (read = file.Read(buffer)) > 0;)

@@ -33,7 +33,8 @@ internal sealed class HubFile(string path, KnownHub first)
         const string Advice = "Copy the file from another node of the cluster.";
         try
         {
-            return JoinRows.Read<KnownHub>(Encoding.UTF8.GetBytes(TextFile.Read(path, isStrict: false))) is { } hub && IsValid(hub)
+            var text = TextFile.Read(path, isStrict: false, open: ServiceUser.OpenRead);
+            return JoinRows.Read<KnownHub>(Encoding.UTF8.GetBytes(text)) is { } hub && IsValid(hub)
                 ? new(path, hub)
                 : throw new ConfigurationException(
                     KnownSettings.HubMembersFile.Name, path, $"it does not list the hub's members. {Advice}");

@@ -85,7 +85,7 @@ internal sealed class AuthoritySetup(SetupArguments arguments, MachineLayout lay
             return false;
         }
 
-        using var saved = TextFile.Parse(arguments.AuthorityKey, isStrict: false, Pem.ReadKey);
+        using var saved = TextFile.Parse(arguments.AuthorityKey, isStrict: false, Pem.ReadKey, open: ServiceUser.OpenRead);
         using var present = File.Exists(layout.AuthorityKey) ? PeerCertificate.ReadPrivateKey(layout.AuthorityKey) : null;
         var fits = present is not null
             ? present.ExportSubjectPublicKeyInfoPem() == saved.ExportSubjectPublicKeyInfoPem()

@@ -9,7 +9,7 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal static class InvokedProgram
 {
-    public static string ForShell() => string.Join(' ', Words().Select(RepeatAdvice.Quoted));
+    public static string ForShell() => string.Join(' ', Words().Select(Shell.Word));
 
     public static string ForUnit() => string.Join(' ', Words().Select(ForService).Select(RepeatAdvice.Quoted));
 

@@ -124,6 +124,6 @@ internal sealed class MachineLayout(string directory, bool isService)
 
     /// <summary>The text of the node's settings file, with these values.</summary>
     public string EditSettings(string node, IEnumerable<KeyValuePair<string, string>> changed) => changed.Aggregate(
-        File.ReadAllText(SettingsOf(node)),
+        ServiceUser.ReadAllText(SettingsOf(node)),
         (text, setting) => isService ? SettingsText.SetVariable(text, setting) : SettingsText.SetProperty(text, setting));
 }

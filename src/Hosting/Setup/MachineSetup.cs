@@ -60,6 +60,11 @@ internal static class MachineSetup
     {
         var layout = MachineLayout.Choose(arguments.Directory);
         var login = AdminContext.FindLoginPath(variable);
+        if (layout.IsService)
+        {
+            ServiceSetup.PrepareCertificates(layout);
+        }
+
         var machine = ObservedMachine.Read(layout, layout.AdministratorOf(login));
         if (layout.IsService)
         {
@@ -67,6 +72,11 @@ internal static class MachineSetup
         }
 
         var wanted = await new SetupPlanner(arguments, layout, report, time).PlanAsync(machine);
+        if (layout.IsService)
+        {
+            ServiceSetup.RequireOwnData(wanted.Node);
+        }
+
         var node = wanted.Name.Name.Value;
         var listed = machine?.Members.FirstOrDefault(one => one.Name == node);
         var member = listed is null ? null : new LocalMember(wanted.Name.Name, listed.Gateway, layout.Files);
@@ -115,9 +125,9 @@ internal static class MachineSetup
         {
             report.Say("If the node is running, it must be restarted.");
             report.AddChange("restart required");
-            File.Delete(layout.RestartMark);
+            ServiceUser.Delete(layout.RestartMark);
         }
 
-        report.Say($"Start the node with:\n  {program} --config {RepeatAdvice.Quoted(layout.SettingsOf(node))}");
+        report.Say($"Start the node with:\n  {program} --config {Shell.Word(layout.SettingsOf(node))}");
     }
 }

@@ -12,7 +12,8 @@ internal sealed record PreparedRestore(bool IsCopy, string Issuer, IReadOnlyList
     public static bool IsIn(string data) => File.Exists(Path.Combine(data, BackupReader.RestoreDirectory, BackupReader.PlanFile));
 
     public static bool IsCopyIn(string data) =>
-        IsIn(data) && RestorePlan.Parse(File.ReadAllText(Path.Combine(data, BackupReader.RestoreDirectory, BackupReader.PlanFile))).IsCopy;
+        IsIn(data)
+        && RestorePlan.Parse(ServiceUser.ReadAllText(Path.Combine(data, BackupReader.RestoreDirectory, BackupReader.PlanFile))).IsCopy;
 
     /// <summary>Null if there is none, or it is corrupted, which the node reports.</summary>
     public static PreparedRestore? Read(string data)
@@ -20,11 +21,11 @@ internal sealed record PreparedRestore(bool IsCopy, string Issuer, IReadOnlyList
         var folder = Path.Combine(data, BackupReader.RestoreDirectory);
         try
         {
-            var plan = RestorePlan.Parse(File.ReadAllText(Path.Combine(folder, BackupReader.PlanFile)));
+            var plan = RestorePlan.Parse(ServiceUser.ReadAllText(Path.Combine(folder, BackupReader.PlanFile)));
             BackupPolicies? policies = null;
             foreach (var file in BackupFile.Select(BackupFile.List(folder), plan.Revision) ?? [])
             {
-                using var stream = File.OpenRead(Path.Combine(folder, file.Name));
+                using var stream = ServiceUser.OpenRead(Path.Combine(folder, file.Name));
                 policies?.Follow(stream, plan.Revision, CancellationToken.None);
                 policies ??= BackupPolicies.OfState(stream, CancellationToken.None);
             }

@@ -10,11 +10,32 @@ namespace Quicksilver.Hosting;
 /// <param name="member">The node as it was before this command; null unless it was a hub member.</param>
 internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMember? member, SetupReport report, TimeProvider time)
 {
-    private const string User = "quicksilver";
-
     private readonly SystemdService _service = new(node, report.Output, time);
 
     private string Unit => _service.Unit;
+
+    /// <summary>Before a command reads the certificates, among which root may have put a file of its own.</summary>
+    public static void PrepareCertificates(MachineLayout layout)
+    {
+        RequireNoLink(layout.Certificates, "Put the folder itself in its place.");
+        if (ServiceUser.Resolve(layout.Certificates).IsOfService)
+        {
+            ServiceFolder.Give(layout.Certificates, withContents: true);
+        }
+    }
+
+    public static void RequireOwnData(PlannedNode planned) => RequireNoLink(
+        DataOf(planned), $"If you have made that link, repeat this command with its target as --{KnownSettings.DataDirectory.Name}=PATH.");
+
+    private static string DataOf(PlannedNode planned) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(planned.DataDirectory, "/"));
+
+    private static void RequireNoLink(string folder, string advice)
+    {
+        if (ServiceUser.Resolve(folder) is (var path, true) && RunningPrograms.WithoutLinks(path) != path)
+        {
+            throw new SetupException($"{folder} leads through a link in a folder that the service can write, and root follows no such link. {advice}");
+        }
+    }
 
     public async Task StopAsync()
     {
@@ -28,13 +49,13 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
     /// <param name="program">The command that runs this program.</param>
     public async Task ApplyAsync(PlannedNode planned, string program)
     {
-        var data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(planned.DataDirectory, "/"));
+        var data = DataOf(planned);
         var dropIn = UnitFile.MakeDropIn([data, layout.Certificates]);
         var isActive = await IsActiveAsync();
         var mustStart = !isActive || File.Exists(layout.RestartMark) || await HasOtherSettingsAsync();
         if (mustStart || report.HasChanges)
         {
-            await GiveFilesToUserAsync(dropIn is null ? [] : [data, layout.Certificates], isActive);
+            await GiveFilesToUserAsync([data, layout.Certificates], mayBeOutside: dropIn is not null);
         }
 
         await InstallUnitAsync(program, dropIn);
@@ -53,7 +74,7 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
         {
             await SystemdService.RunAsync("systemctl", "reset-failed", Unit);
             await SystemdService.RequireAsync("systemctl", "restart", Unit);
-            File.Delete(layout.RestartMark);
+            ServiceUser.Delete(layout.RestartMark);
             report.Say($"{(isActive ? "Restarted" : "Started")} the service {Unit}.");
             report.AddChange(isActive ? "service restarted" : "service started");
         }
@@ -88,24 +109,29 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
                 .Where(one => one.Key.StartsWith($"{Setting.Section}:", StringComparison.OrdinalIgnoreCase)).ToHashSet();
     }
 
-    /// <param name="folders">Those that may lie outside the state directory, where the node cannot create them.</param>
-    private static async Task GiveFilesToUserAsync(string[] folders, bool isActive)
+    /// <param name="mayBeOutside">True if a folder lies outside the state directory, where the node cannot create it.</param>
+    private static async Task GiveFilesToUserAsync(string[] folders, bool mayBeOutside)
     {
-        if ((await SystemdService.RunAsync("id", User)).Code != 0)
+        if (ServiceUser.FindIds() is null)
         {
             await SystemdService.RequireAsync(
-                "useradd", "--system", "--user-group", "--home-dir", SystemdHost.StateDirectory, "--shell", "/usr/sbin/nologin", User);
+                "useradd", "--system", "--user-group", "--home-dir", SystemdHost.StateDirectory, "--shell", "/usr/sbin/nologin",
+                ServiceUser.Name);
         }
 
-        foreach (var folder in folders.Where(folder => !Directory.Exists(folder)))
+        foreach (var folder in folders)
         {
-            PublicFiles.CreateDirectory(Path.GetDirectoryName(folder)!);
-            PrivateFiles.CreateDirectory(folder);
+            if (mayBeOutside && !Directory.Exists(folder))
+            {
+                PublicFiles.CreateDirectory(Path.GetDirectoryName(folder)!);
+                PrivateFiles.CreateDirectory(folder);
+            }
+
+            ServiceFolder.Give(folder, withContents: true);
         }
 
-        // chown fails for each file that a running node deletes meanwhile.
-        string[] arguments = ["-RH", $"{User}:", SystemdHost.StateDirectory, .. folders];
-        await (isActive ? SystemdService.RunAsync("chown", arguments) : (Task)SystemdService.RequireAsync("chown", arguments));
+        // What else an operator keeps there is not the node's.
+        ServiceFolder.Give(SystemdHost.StateDirectory, withContents: false);
     }
 
     private async Task InstallUnitAsync(string program, string? dropIn)

@@ -102,7 +102,7 @@ internal sealed class SetupArguments
         }
 
         return _token ??= File.Exists(Subject)
-            ? JoinToken.Parse(TextFile.Read(Subject, isStrict: false))
+            ? JoinToken.Parse(TextFile.Read(Subject, isStrict: false, open: ServiceUser.OpenRead))
             : throw new SetupException(
                 $"The argument is neither a file nor a token, which begins with {JoinToken.Prefix}. Make one with qs invite.");
     }

@@ -22,7 +22,7 @@ internal sealed class TokenAdmission(JoinToken token, MachineLayout layout, Setu
         }
         catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.RevokedKey))
         {
-            File.Delete(layout.NextKey);
+            ServiceUser.Delete(layout.NextKey);
             return await AskWithAsync(layout.NextKey);
         }
 
@@ -54,8 +54,8 @@ internal sealed class TokenAdmission(JoinToken token, MachineLayout layout, Setu
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && problem is null)
             {
-                Array.ForEach(Array.FindAll(made, File.Exists), File.Delete);
-                Array.ForEach(Array.FindAll(made, Directory.Exists), Directory.Delete);
+                Array.ForEach(Array.FindAll(made, File.Exists), ServiceUser.Delete);
+                Array.ForEach(Array.FindAll(made, Directory.Exists), folder => ServiceUser.Use(folder, () => Directory.Delete(folder)));
                 throw;
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable && time.GetElapsedTime(began) < s_patience)

@@ -62,8 +62,8 @@ internal static class UnitFile
     /// <summary>A drop-in that lets the node write to its folders; null if the unit permits that already.</summary>
     public static string? MakeDropIn(IEnumerable<string> folders)
     {
-        var state = $"{RunningPrograms.WithoutLinks(SystemdHost.StateDirectory)}/";
-        var outside = string.Join(' ', folders.Select(RunningPrograms.WithoutLinks)
+        var state = $"{ServiceUser.Resolve(SystemdHost.StateDirectory).Path}/";
+        var outside = string.Join(' ', folders.Select(folder => ServiceUser.Resolve(folder).Path)
             .Where(folder => !$"{folder}/".StartsWith(state, StringComparison.Ordinal))
             .Select(folder => RepeatAdvice.Quoted(folder.Replace("%", "%%", StringComparison.Ordinal))));
         return outside.Length == 0

@@ -24,11 +24,11 @@ internal sealed record KeptChanges(KeyspaceName Keyspace, string FileName)
     public void Write(string directory, IReadOnlyList<PolicyChange> changes)
     {
         var path = Path.Combine(directory, FileName);
-        File.Delete(path);
+        ServiceUser.Delete(path);
         if (changes.Count > 0)
         {
-            using var file = new FileStream(
-                path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, FileOptions.WriteThrough);
+            using var file = ServiceUser.Use(path, () => new FileStream(
+                path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, FileOptions.WriteThrough));
             file.Write(Encoding.Latin1.GetBytes(string.Concat(changes.Select(LineOf))));
         }
     }

@@ -14,18 +14,20 @@ internal sealed class AdminContext(string loginPath)
 
     /// <summary>The members at the time of the setup, with the machine's own node first. Empty if there is no context.</summary>
     public string[] Gateways => File.Exists(GatewaysFile)
-        ? TextFile.Read(GatewaysFile, isStrict: false).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+        ? Read(GatewaysFile).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
         : [];
 
     private string GatewaysFile => Path.Combine(Directory, "gateways");
 
     /// <summary>Where the node may keep the hub's members. Version 0.6 did not note that, so its default places are tried.</summary>
     public IEnumerable<string> MembersFiles => File.Exists(PointerFile)
-        ? TextFile.Read(PointerFile, isStrict: false).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        ? Read(PointerFile).Split('\n', StringSplitOptions.RemoveEmptyEntries)
         : new[] { Path.Combine(Directory, "..", "..", "..", "quicksilver-node"), SystemdHost.StateDirectory }
             .Select(root => Path.GetFullPath(Path.Combine(root, "certificates", "hub.json")));
 
     private string PointerFile => Path.Combine(Directory, "members-file");
+
+    private static string Read(string file) => TextFile.Read(file, isStrict: false, open: ServiceUser.OpenRead);
 
     /// <summary>Notes where the node keeps the hub's members, after <see cref="Save"/>. Writes nothing if that is known.</summary>
     public void Follow(string membersFile)

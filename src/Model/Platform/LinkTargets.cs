@@ -13,7 +13,7 @@ internal static class LinkTargets
             return path;
         }
 
-        // Root writes into the directory of the node's user, whose links must not lead it to the files of others.
+        // Root writes into the directories of other users, whose links must not lead it to the files of others.
         return !SystemdHost.IsLinuxRoot || IsEachLinkTrusted(link, OwnerOf(target.FullName)) ? target.FullName : path;
     }
 
@@ -21,20 +21,5 @@ internal static class LinkTargets
         link.ResolveLinkTarget(returnFinalTarget: false) is not { } next
         || (OwnerOf(link.FullName) is { } owner && (owner == 0 || owner == ownerOfTarget) && IsEachLinkTrusted(next, ownerOfTarget));
 
-    private static uint? OwnerOf(string path)
-    {
-        const int CurrentDirectory = -100, DoNotFollow = 0x100, WantUser = 0x8, UserOffset = 20;
-        var status = new byte[256];
-        try
-        {
-            return Libc.Status(CurrentDirectory, Libc.PathOf(path), DoNotFollow, WantUser, status) == 0
-                ? BitConverter.ToUInt32(status, UserOffset)
-                : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            // musl before 1.2.5 has no statx.
-            return null;
-        }
-    }
+    private static uint? OwnerOf(string path) => FileStatus.Of(path)?.User;
 }

@@ -48,7 +48,7 @@ internal static class LocalDisk
         {
             try
             {
-                File.Move(source, target, overwrite: true);
+                ServiceUser.Use(target, () => File.Move(source, target, overwrite: true));
                 return;
             }
             catch (Exception e) when (OperatingSystem.IsWindows() && attempt < ReplaceAttempts && (e is UnauthorizedAccessException || (e is IOException io && IsLocked(io))))

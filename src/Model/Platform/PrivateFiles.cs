@@ -4,15 +4,15 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Files and directories that only their owner can read: keys, data and backups. What exists keeps its mode. On Windows they inherit the rights of
-/// their parent directory, and nothing is checked.
+/// their parent directory, and nothing is checked. In a folder of the <see cref="ServiceUser"/>, root has only the rights of that user.
 /// </summary>
 internal static class PrivateFiles
 {
     private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string StagedSuffix = ".partial";
 
-    public static DirectoryInfo CreateDirectory(string path) =>
-        OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, ReadWrite | UnixFileMode.UserExecute);
+    public static DirectoryInfo CreateDirectory(string path) => ServiceUser.Use(path, () =>
+        OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, ReadWrite | UnixFileMode.UserExecute));
 
     /// <param name="isSecret">False for a file that others may read, but not write.</param>
     public static FileStream Open(string path, FileStreamOptions options, bool isSecret = true)
@@ -22,7 +22,7 @@ internal static class PrivateFiles
             options.UnixCreateMode = isSecret ? ReadWrite : ReadWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
         }
 
-        return new(path, options);
+        return ServiceUser.Use(path, () => new FileStream(path, options));
     }
 
     /// <summary>
@@ -30,10 +30,12 @@ internal static class PrivateFiles
     /// the file that it replaces, so that a node can still read what root has renewed. A secret that others could read becomes private.
     /// A symbolic link stays, and its target is replaced.
     /// </summary>
-    public static void Replace(string path, string text, bool isSecret) => Commit(Stage(path, text, isSecret));
+    public static void Replace(string path, string text, bool isSecret) => Commit(path, Stage(path, text, isSecret));
 
     /// <summary>The first half of <see cref="Replace"/>. Returns the path for <see cref="Commit"/>.</summary>
-    public static string Stage(string path, string text, bool isSecret)
+    public static string Stage(string path, string text, bool isSecret) => ServiceUser.Use(path, () => StageAtTarget(path, text, isSecret));
+
+    private static string StageAtTarget(string path, string text, bool isSecret)
     {
         const int ReadOnlyFileSystem = 30;
         var target = LinkTargets.ToWrite(path);
@@ -48,9 +50,9 @@ internal static class PrivateFiles
         }
     }
 
-    public static void Commit(string staged)
+    public static void Commit(string path, string staged)
     {
-        LocalDisk.Replace(staged, staged[..^StagedSuffix.Length]);
+        ServiceUser.Use(path, () => LocalDisk.Replace(staged, staged[..^StagedSuffix.Length]));
         DurableNames.Flush(Path.GetDirectoryName(Path.GetFullPath(staged))!);
     }
 

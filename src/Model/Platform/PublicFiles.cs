@@ -12,8 +12,7 @@ internal static class PublicFiles
         if (!Directory.Exists(path))
         {
             CreateDirectory(Path.GetDirectoryName(path)!);
-            Directory.CreateDirectory(path);
-            SetMode(path, Executable);
+            ServiceUser.Use(path, () => SetMode(Directory.CreateDirectory(path).FullName, Executable));
         }
     }
 

@@ -159,7 +159,7 @@ public sealed class CertificateAuthority
             return $"{files.Certificate} was not renewed, because it is a copy without a key file. Renew {name} instead.";
         }
 
-        return File.ReadAllText(files.Certificate).Contains("PRIVATE KEY", StringComparison.Ordinal) && !hasKey
+        return ServiceUser.ReadAllText(files.Certificate).Contains("PRIVATE KEY", StringComparison.Ordinal) && !hasKey
             ? $"{files.Certificate} was not renewed, because it also has the private key. Move that key to {files.Key} first."
             : null;
     }
@@ -253,7 +253,7 @@ public sealed class CertificateAuthority
     {
         try
         {
-            return TextFile.Parse(file, isStrict: false, parse);
+            return TextFile.Parse(file, isStrict: false, parse, open: ServiceUser.OpenRead);
         }
         catch (FormatException e)
         {

@@ -75,7 +75,7 @@ internal sealed class HeldCertificate(X509Certificate2 certificate, string? path
         try
         {
             // A pipe would block, because it has been read already.
-            return File.Exists(file) && !FileKind.IsSpecial(file) ? File.ReadAllText(file) : "";
+            return File.Exists(file) && !FileKind.IsSpecial(file) ? ServiceUser.ReadAllText(file) : "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -113,7 +113,7 @@ internal sealed class PeerCertificate
     {
         try
         {
-            return parse(TextFile.Read(file, isStrict: false));
+            return parse(TextFile.Read(file, isStrict: false, open: ServiceUser.OpenRead));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

@@ -178,7 +178,7 @@ internal sealed class PeerTransport : IDisposable
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var path in new[] { _files.Certificate, _files.Key, _files.Authorities })
         {
-            using var file = File.OpenRead(path);
+            using var file = ServiceUser.OpenRead(path);
             hash.AppendData(SHA256.HashData(file));
         }
 

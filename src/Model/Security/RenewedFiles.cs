@@ -69,7 +69,7 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
         PrivateFiles.Replace(files.Certificate, Certificate, isSecret: false);
         if (key is not null)
         {
-            PrivateFiles.Commit(key);
+            PrivateFiles.Commit(files.Key, key);
         }
 
         if (Authorities is not null)
@@ -101,7 +101,7 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
         }
     }
 
-    private static bool Has(string file, string text) => File.Exists(file) && File.ReadAllText(file) == text;
+    private static bool Has(string file, string text) => File.Exists(file) && ServiceUser.ReadAllText(file) == text;
 
     private static IOException Unusable(string why) => new($"the new certificate is not used, because {why}");
 }

@@ -35,7 +35,7 @@ internal sealed class SigningAuthority : IDisposable
     {
         var certificates = PeerCertificate.ReadAll(file);
         var keyFile = Path.ChangeExtension(file, ".key") is var beside && File.Exists(beside) ? beside : file;
-        if (keyFile == file && !File.ReadAllText(file).Contains("PRIVATE KEY", StringComparison.Ordinal))
+        if (keyFile == file && !ServiceUser.ReadAllText(file).Contains("PRIVATE KEY", StringComparison.Ordinal))
         {
             throw new CertificateException(file, $"the authority's key is missing. Copy it to '{beside}'.");
         }
