@@ -196,6 +196,7 @@ internal sealed class NodeEngines : IAsyncDisposable
         services.AddSingleton(Certificates);
         services.AddSingleton(Peers.Roster);
         services.AddSingleton(Joining.Joined);
+        services.AddSingleton(Joining.HubKeys);
         services.AddSingleton<IWholeRoster>(
             provider => new WholeRoster(Peers.Roster, () => _runtime.Role.Upstream, provider.GetRequiredService<AdminTargets>(), _time));
         services.AddSingleton<IPeerLinks>(Peers.Links);

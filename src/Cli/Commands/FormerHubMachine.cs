@@ -9,11 +9,10 @@ internal static class FormerHubMachine
     /// <summary>The removed member may have been the only gateway of this command.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The hub does not know the key of that administrator, and the authority's key would make another one.</summary>
+    /// <summary>No revocation can take the authority's key from a machine.</summary>
     public static string WhatRemains(NodeId name) =>
-        $"{name} had the authority's key, with which it can make any certificate. Its machine also has an administrator's certificate, "
-        + "which keeps all rights. To end both, erase the disks of that machine. If you cannot, or if others may have read them, "
-        + "replace the authority: see docs/security.md#replace-the-authority.";
+        $"{name} had the authority's key, with which it can make any certificate. Erase the disks of that machine. If you cannot, or if "
+        + "others may have read them, replace the authority: see docs/security.md#replace-the-authority.";
 
     public static async Task WarnAfterRemovalAsync(Invocation run, NodeId name)
     {
@@ -29,7 +28,7 @@ internal static class FormerHubMachine
             var ledger = await JoinLedger.ReadAsync(run.Client.Keyspace(AccessRows.Keyspace.Value), limit.Token);
             if (ledger.Unrevoked.Any(row => row.Id.Name == name.Value))
             {
-                run.Warn($"the certificate of {name} stays valid until you run 'qs certificates revoke {name}'.");
+                run.Warn($"a hub member of an earlier version has not revoked {name}. To do so, run: qs certificates revoke {Shell.Word(name.Value)}");
             }
 
             if (ledger.Machines.Any(row => row.Id.Name == name.Value))
@@ -43,8 +42,7 @@ internal static class FormerHubMachine
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            run.Warn($"the certificate of {name} stays valid until it is revoked. If it was set up by init or join, "
-                + $"run 'qs certificates revoke {name}'. In that case, {WhatRemains(name)}");
+            run.Warn($"if the certificate of {name} was made by hand, revoke its file. If init or join has set it up, {WhatRemains(name)}");
         }
     }
 }

@@ -12,19 +12,27 @@ internal static class NodeCommands
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var name = new Argument<string>("node") { Description = "The node of a region that is gone, for example eu-1" };
+        var keep = new Option<bool>(RetiredMachine.KeepOption) { Description = "Leaves its certificate valid, so that it can start again" };
         var retire = add(
             new Verb(
-                "retire", Needs.Change, "Stops reporting a permanently removed node as missing, until it is started again",
-                "qs node retire eu-1") { name },
+                "retire", Needs.Change, "Stops reporting a permanently removed node as missing, and revokes it if it has joined",
+                "qs node retire eu-1") { name, keep },
             async (parsed, run) =>
             {
                 var node = HubCommands.Parse(parsed.GetRequiredValue(name));
+                var machine = run.HasAllRights || parsed.GetValue(keep) ? null : await RetiredMachine.ReadAsync(run, node);
                 if (await run.Inspector.RetireAsync(node, run.Cancellation) is { } refusal)
                 {
                     return await HubCommands.RefuseAsync(run, refusal);
                 }
 
-                HubCommands.Say(run, node, "retired", $"{node} was retired.");
+                await (machine?.RevokeAsync(run) ?? Task.CompletedTask);
+                HubCommands.Say(run, node, "retired", $"{node} was retired{(machine?.Rows.Count > 0 ? ", and its certificate is revoked" : "")}.");
+                if (machine?.Rows.Count == 0)
+                {
+                    run.Warn($"no key of {node} was revoked. If its certificate was made by hand, revoke its file with qs certificates revoke.");
+                }
+
                 await WarnOfShardsAsync(run, node);
                 return ExitCodes.Ok;
             });

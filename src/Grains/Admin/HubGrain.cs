@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -29,7 +30,39 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     }
 
     /// <inheritdoc/>
-    public Task<HubChangeAnswer> Remove(NodeId target, bool force) => ChangeAsync(leader => leader.RemoveMember(target, force));
+    public async Task<HubChangeAnswer> Remove(NodeId target, bool force)
+    {
+        // The keys are read first, so that a machine that joins under this name afterwards keeps its key.
+        var machines = ServiceProvider.GetRequiredService<HubMachineKeys>();
+        var keys = machines.FindValid(target);
+        if (keys is not [] && target == node.Node)
+        {
+            // A member that has left the hub cannot write its revocation.
+            return new(
+                HubAnswerStatus.Refused,
+                $"{target} cannot remove and revoke itself. Run this command on another hub machine, or name another member with --gateway.");
+        }
+
+        var answer = await ChangeAsync(leader => leader.RemoveMember(target, force));
+        if (keys is [] || !(answer.Status == HubAnswerStatus.Ok || (answer.Status == HubAnswerStatus.Refused && await HasLeftAsync(target))))
+        {
+            return answer;
+        }
+
+        try
+        {
+            await machines.RevokeAsync(target, keys);
+            return new(HubAnswerStatus.Ok, null);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new(HubAnswerStatus.Unavailable, $"{target} has left the hub, but may not be revoked yet. Repeat the removal. {e.Message}");
+        }
+    }
+
+    /// <summary>An earlier attempt may have ended between the removal and the revocation.</summary>
+    private async Task<bool> HasLeftAsync(NodeId target) => await Members() is { Status: HubAnswerStatus.Ok } known
+        && !known.Members.Concat(known.Invited ?? []).Any(member => member.Node == target);
 
     /// <inheritdoc/>
     public Task<HubChangeAnswer> Repair(NodeId target, bool force) => ChangeAsync(leader => leader.RepairMember(target, force));

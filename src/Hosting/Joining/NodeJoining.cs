@@ -33,6 +33,7 @@ internal sealed class NodeJoining : IAsyncDisposable
         var client = new QuicksilverClient(
             _link, options, time, session: new(time) { Writer = () => Author.Of(settings.Transport!.Current.Name) });
         (_rows, Joined) = (client.Keyspace(AccessRows.Keyspace.Value), new(node.Store, roster));
+        HubKeys = new(node.Store, async changes => await _rows.CommitAsync([], changes));
         Signer = new(settings, node, time, loggers.CreateLogger<HubSigner>());
         Machines = new(node, client, roster, () => [.. Members(), .. engine!.Agreed.Invited], Signer, time);
         Hub = new(settings, node, client, roster, Members, Signer);
@@ -53,6 +54,8 @@ internal sealed class NodeJoining : IAsyncDisposable
     public JoinedMachines Joined { get; }
 
     public HubAnnouncer Hub { get; }
+
+    public HubMachineKeys HubKeys { get; }
 
     private IReadOnlyList<HubMember> Members() => ((IHubMembership)_engine!).Locate(_engine.Agreed.Members);
 

@@ -12,7 +12,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
     public void WriteNode(WantedMachine wanted, bool isNew)
     {
         var settings = wanted.Node.FindNewSettingsText(wanted.Life);
-        var key = File.Exists(layout.NextKey) ? File.ReadAllText(layout.NextKey) : null;
+        var key = File.Exists(layout.NextKey) ? ServiceUser.ReadAllText(layout.NextKey) : null;
         if (isNew ? layout.IsService : wanted.NeedsRestart || settings is not null || key is not null)
         {
             PrivateFiles.Replace(layout.RestartMark, "", isSecret: false);
@@ -29,7 +29,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         // A machine with a certificate counts as set up, so its first one is last. After that, the settings are last, because they
         // have the old address that must leave the certificate.
         var settingsFile = layout.SettingsOf(wanted.Name.Name.Value);
-        Directory.CreateDirectory(Path.GetDirectoryName(settingsFile)!);
+        ServiceUser.Use(settingsFile, () => Directory.CreateDirectory(Path.GetDirectoryName(settingsFile)!));
         Write("settings", settingsFile, isNew ? settings : null, isSecret: true);
         Write("certificate", layout.Files.Certificate, wanted.Certificate, isSecret: false);
         Write("key", layout.Files.Key, key, isSecret: true);
@@ -38,7 +38,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
 
     private void WriteAuthority(WantedMachine wanted)
     {
-        if (wanted.AuthorityKey is not null && File.Exists(layout.AuthorityKey) && File.ReadAllText(layout.AuthorityKey) is var former
+        if (wanted.AuthorityKey is not null && File.Exists(layout.AuthorityKey) && ServiceUser.ReadAllText(layout.AuthorityKey) is var former
             && former.Trim() != wanted.AuthorityKey.Trim())
         {
             // It may be the last copy.
@@ -69,13 +69,13 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         if (File.Exists(layout.NextKey) && File.Exists(files.Key))
         {
             // This key was exposed together with the revoked one.
-            File.Delete(files.Key);
+            ServiceUser.Delete(files.Key);
         }
 
         var old = RenewedFiles.FindCertificates(files.Certificate).FirstOrDefault();
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
         var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
-        var kept = IsUsable(files, authority) ? File.ReadAllText(files.Certificate) : null;
+        var kept = IsUsable(files, authority) ? ServiceUser.ReadAllText(files.Certificate) : null;
         var gateways = HubFile.Read(layout.MembersFile).Current.Members.Where(member => member.Name != own.Name)
             .Select(member => member.ByName().Gateway).Prepend(own.Gateway).Distinct().ToList();
 
@@ -86,6 +86,14 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
                 + "To change that back, repeat the init or join of that other node.");
         }
 
+        // The certificate ends with the node's key. If several nodes share it, it stays with one of them until qs is switched.
+        var machineKey = KeyId.Of(PeerCertificate.ReadAll(layout.Files.Certificate)[0]);
+        if (old is not null && CertificateSigning.FindSource(old) is var source && source != machineKey
+            && (source is null || !isOfOtherNode || isSwitched))
+        {
+            kept = null;
+        }
+
         // qs follows the members by itself, so only a change of this machine is a reason to write the list again.
         if (kept is null || context.Gateways is [] || isSwitched
             || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
@@ -93,8 +101,9 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
             var admin = new PeerName(wanted.Name.Cluster, null, NodeId.Parse("admin"));
             CertificateTerm? replaced = old is null ? null : CertificateTerm.Of(old);
             context.Save(
-                key => kept
-                    ?? authority.Sign(admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null, replaced: replaced),
+                key => kept ?? authority.Sign(
+                    admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null,
+                    CertificateSigning.SourceMark + machineKey, replaced: replaced),
                 authorities, gateways);
             report.AddChange(What);
         }
@@ -103,12 +112,12 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         Write(What, files.Authorities, authorities, isSecret: false);
         report.Say(login is null
             ? "To administer the cluster, pass these options to qs: "
-                + $"--certificate {RepeatAdvice.Quoted(context.Certificate)} --gateway {own.Gateway}"
+                + $"--certificate {Shell.Word(context.Certificate)} --gateway {own.Gateway}"
             : $"On this machine, when {Environment.UserName} runs qs, it uses the administrator's certificate in {context.Directory}.");
     }
 
     /// <summary>After all files are written.</summary>
-    public void Complete() => File.Delete(layout.NextKey);
+    public void Complete() => ServiceUser.Delete(layout.NextKey);
 
     private bool IsUsable(CertificateFiles files, SigningAuthority authority)
     {
@@ -125,7 +134,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
 
     private void Write(string what, string path, string? text, bool isSecret)
     {
-        if (text is not null && !(File.Exists(path) && File.ReadAllText(path) == text))
+        if (text is not null && !(File.Exists(path) && ServiceUser.ReadAllText(path) == text))
         {
             PrivateFiles.Replace(path, text, isSecret);
             report.AddChange(what);

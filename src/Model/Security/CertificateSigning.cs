@@ -13,7 +13,10 @@ internal static class CertificateSigning
     /// </summary>
     public const string RenewalMark = "OU=joined";
 
-    /// <summary>The key ID of credentials follows. Their revocation then covers a machine whose row a restore has lost.</summary>
+    /// <summary>
+    /// The ID of another key follows, whose revocation covers this certificate. A machine names its credentials, because a restore can
+    /// lose its row. The administrator of a hub machine names the key of that machine's node.
+    /// </summary>
     public const string SourceMark = "OU=admitted-by-";
 
     /// <param name="replaced">The result is valid whenever this one is, even if the clock is wrong.</param>

@@ -35,7 +35,9 @@ internal readonly record struct CertificateStamp(CertificateOrigin Origin, DateT
             return stamp with { Origin = name.IsOfHub ? CertificateOrigin.HubMachine : CertificateOrigin.Token };
         }
 
-        return CertificateSigning.FindSource(certificate) is null ? stamp : stamp with { Origin = CertificateOrigin.Credentials };
+        return CertificateSigning.FindSource(certificate) is null || stamp.Origin == CertificateOrigin.Administrator
+            ? stamp
+            : stamp with { Origin = CertificateOrigin.Credentials };
     }
 
     private static CertificateStamp Read(X509Certificate2 certificate)

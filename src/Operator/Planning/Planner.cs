@@ -48,12 +48,12 @@ internal static class Planner
             ? new(region, $"region shard {(shards.NextOwners is [_, ..] ? "cancel" : "off")} {region}")
             : null;
 
-    /// <summary>A node that was scaled away would be a problem in <c>qs status</c> for ever.</summary>
+    /// <summary>A node that was scaled away would be a problem in <c>qs status</c> for ever. Its certificate stays in the Secret, for the next pod of that name.</summary>
     private static Step.Run? Retire(IReadOnlyList<NodeSet> sets, ClusterView view, List<SetSpec> former)
     {
         List<NodeSet> all = [.. sets, .. former.Select(set => new NodeSet(set, 0, []))];
         bool IsGone(string node) => all.Exists(set => set.Spec.OrdinalOf(node) >= Math.Max(set.Replicas, set.Spec.Size)
             && !set.Pods.Any(pod => pod.Name == node));
-        return view.Absent.FirstOrDefault(IsGone) is { } gone ? new("", $"node retire {gone}") : null;
+        return view.Absent.FirstOrDefault(IsGone) is { } gone ? new("", $"node retire {gone} --keep-certificate") : null;
     }
 }

@@ -121,8 +121,8 @@ public sealed class PlannerTests
     {
         var region = Region("ready", "ready");
         List<Step> PlanWithout(string node) => Planner.Next([region], new() { Absent = [node] }, ["us"], Nothing);
-        Assert.Equal("running qs node retire eu-2", Assert.Single(PlanWithout("eu-2")).Text);
-        Assert.Equal("running qs node retire us-0", Assert.Single(PlanWithout("us-0")).Text);
+        Assert.Equal("running qs node retire eu-2 --keep-certificate", Assert.Single(PlanWithout("eu-2")).Text);
+        Assert.Equal("running qs node retire us-0 --keep-certificate", Assert.Single(PlanWithout("us-0")).Text);
         Assert.All(new[] { "eu-1", "eu-west-2", "eu-02", "ap-5" }, node => Assert.Empty(PlanWithout(node)));
     }
 

@@ -18,6 +18,9 @@ public sealed class ChangingMembersTests
         await machines.SeeAsync(Second, "qs hub remove hub-0 --force", removed => removed.Code == 0);
         await machines.KillAsync(First);
 
+        // Without the revocation, the administrator of the first machine still works.
+        await machines.SeeAsync(Second, "qs certificates revoke hub-0 --undo", undone => undone.Code == 0);
+
         await machines.SeeAsync(First, "qs status", status => status.Code == 0);
 
         // Version 0.6 did not note where the node's files are. The first machine has seen the members by now, and the second has not.

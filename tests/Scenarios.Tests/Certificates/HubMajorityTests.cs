@@ -51,8 +51,7 @@ public sealed class HubMajorityTests : IAsyncDisposable
 
         var status = await _nodes.StatusAsync("hub-1 is not reachable");
         var removed = await _nodes.QsAsync(Advice(status, "hub remove"));
-        var revoked = await _nodes.QsAsync(Advice(removed, "certificates revoke"));
-        Assert.All([removed, revoked], run => Assert.Matches("administrator's certificate.*replace the authority", run.Errors));
+        Assert.Matches("authority's key.*replace the authority", removed.Errors);
         await _nodes.JoinAsync(Added, Advice(status, "invite"));
         await _nodes.HealthyAsync();
 

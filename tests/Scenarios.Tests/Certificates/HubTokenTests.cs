@@ -28,7 +28,7 @@ public sealed class HubTokenTests(LimitedCluster limited) : IClassFixture<Limite
         await RefuseInAllStatesAsync(2, "127.226.0.2");
         await _hub.RecordAsync(3, source, name, "hub", "127.226.0.1");
         await RefuseInAllStatesAsync(3, "127.226.0.1");
-        await limited.QsAsync("hub", "remove", name);
+        await RemoveWithoutRevocationAsync(name);
         await RefuseInAllStatesAsync(1, "127.226.0.1");
         await _hub.RecordAsync(1, source, "hub", "hub", "127.226.0.1");
         await RefuseInAllStatesAsync(1, "127.226.0.1");
@@ -68,18 +68,24 @@ public sealed class HubTokenTests(LimitedCluster limited) : IClassFixture<Limite
         var name = await _hub.JoinAsync(1, token, hosts);
         Assert.Equal(name, await _hub.JoinAsync(1, token, hosts));
         await _hub.RefuseAsync("is a name of the hub", 2, await _hub.InviteAsync("a"), $"{next} hub{network}.invalid");
-        await limited.QsAsync("hub", "remove", name);
+        await RemoveWithoutRevocationAsync(name);
         await _hub.RefuseAsync("is not a member", 1, token, hosts);
 
         await _hub.JoinAsync(3, await InviteAsync(), next, name);
         await _hub.RefuseAsync("is taken", 1, token, hosts);
         await _hub.JoinAsync(2, await _hub.InviteAsync("a"), hosts);
         await limited.QsAsync("hub", "remove", name);
-        await limited.QsAsync("certificates", "revoke", _hub.IdOf(1));
         await _hub.RefuseAsync("is revoked", 1, token, hosts);
     }
 
     public ValueTask DisposeAsync() => _hub.DisposeAsync();
+
+    /// <summary>The right --access can delete the revocation.</summary>
+    private async Task RemoveWithoutRevocationAsync(string name)
+    {
+        await limited.QsAsync("hub", "remove", name);
+        await _hub.Rows.CommitAsync([], [Mutation.DeletePrefix(RevocationRows.Prefix)], cancellation: Stop);
+    }
 
     private async Task<JoinToken> InviteAsync() => JoinToken.Parse(await limited.QsAsync("invite", "--hub"));
 

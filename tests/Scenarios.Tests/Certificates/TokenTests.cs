@@ -113,13 +113,14 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
     }
 
     [Fact]
-    public async Task A_hub_machine_is_revoked_by_name_only_after_its_removal()
+    public async Task A_hub_machine_is_revoked_by_name_only_after_it_has_left()
     {
         var token = (await limited.QsAsync("invite", "--hub")).Split(' ')[2];
         var name = await AdmitAsync(50, $"{token} --name lost");
         var key = KeyId.Of(CertificateOf(50).Own);
         var refused = await limited.Cluster.QsAsync("hub", "certificates", "revoke", name, "--certificate", limited.CertificateOf("admin"));
         await limited.QsAsync("hub", "remove", name);
+        await limited.QsAsync("certificates", "revoke", name, "--undo");
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains($"Run 'qs hub remove {name}' first", refused.Errors, StringComparison.Ordinal);
 
