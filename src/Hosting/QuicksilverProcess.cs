@@ -89,7 +89,7 @@ public static class QuicksilverProcess
 
             if (settings.Development is { } layout)
             {
-                settings = DevelopmentPorts.Choose(layout).ToSettings() with { Ambiguous = settings.Ambiguous };
+                settings = DevelopmentPorts.Choose(layout).ToSettings();
             }
 
             void Log(ILoggingBuilder logging, NodeSettings node)
@@ -100,7 +100,7 @@ public static class QuicksilverProcess
 
             // It is disposed at the exit, because that waits for the collector.
             var loggers = new Lazy<ILoggerFactory>(() => LoggerFactory.Create(logging => Log(logging, settings.Nodes[0])));
-            WarnOfInput(settings, loggers);
+            WarnOfIgnoredVariables(loggers);
             if (MemoryPlan.Apply(settings.Nodes) is { IsTight: true } plan)
             {
                 plan.Warn(loggers.Value.CreateLogger<MemoryPlan>());
@@ -241,22 +241,8 @@ public static class QuicksilverProcess
         ? e
         : Innermost(e.InnerException);
 
-    private static void WarnOfInput(ProcessSettings settings, Lazy<ILoggerFactory> loggers)
-    {
-        var ignored = Telemetry.FindIgnored();
-        if (settings.Ambiguous.Count + ignored.Count == 0)
-        {
-            return;
-        }
-
-        var logger = loggers.Value.CreateLogger<ProcessSettings>();
-        foreach (var setting in settings.Ambiguous)
-        {
-            setting.Warn(logger);
-        }
-
-        ignored.ForEach(one => Telemetry.LogIgnored(logger, one.Variable, one.Why));
-    }
+    private static void WarnOfIgnoredVariables(Lazy<ILoggerFactory> loggers) =>
+        Telemetry.FindIgnored().ForEach(one => Telemetry.LogIgnored(loggers.Value.CreateLogger<ProcessSettings>(), one.Variable, one.Why));
 
     /// <param name="environment">The variables of a service; null for those of this process.</param>
     internal static (IConfiguration All, SettingsFile? File) Configuration(

@@ -9,7 +9,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;
 
-/// <summary>Goal: settings, their files and the standard variables mean what their writer meant, or the node says how it reads them. Method: examples, without a node.</summary>
+/// <summary>Goal: settings, their files and the standard variables mean what their writer meant, or the node refuses them. Method: examples, without a node.</summary>
 public sealed class SettingsInputTests : IDisposable
 {
     private const string Hub = """
@@ -35,37 +35,32 @@ public sealed class SettingsInputTests : IDisposable
     private static ProcessSettings Read(params string[] settings) => SettingsReader.Read(
         Of([.. new[] { "Role=hub", "NodeId=hub-0", "DataDirectory=/data", "Hub:Members=hub-0=127.0.0.1:32000" }.Concat(settings).Select(setting => $"Quicksilver:{setting}")]), null);
 
-    private static string[] WarningsOf(ProcessSettings settings)
-    {
-        var log = new LineLogger<ProcessSettings>();
-        settings.Ambiguous.ToList().ForEach(setting => setting.Warn(log));
-        return log.Lines;
-    }
+    private static string RefusalOf(string setting) => Assert.Throws<ConfigurationException>(() => Read(setting)).Message;
 
-    [Fact]
-    public void Every_time_takes_units_and_warns_of_a_form_without_one()
+    [Theory]
+    [InlineData("30", "For 30 days, write 30d.")]
+    [InlineData("00:30", "For 30 minutes, write 30m.")]
+    [InlineData("48:00:00", "For 48 days, write 48d.")]
+    public void Every_time_refuses_a_form_without_a_unit(string text, string advice)
     {
         var times = SettingsReader.Keys.Where(key => Record.Exception(() => Read($"{key}=never")) is ConfigurationException e && e.Message.Contains("use a time", StringComparison.Ordinal)).ToList();
         Assert.Equal(7, times.Count);
         foreach (var key in times)
         {
-            var (old, plain) = (Read($"{key}=00:30"), Read($"{key}=30m"));
-            Assert.Equal($"{old.Nodes[0]}", $"{plain.Nodes[0]}");
-            Assert.StartsWith($"Quicksilver:{key} is read as 30 minutes. ", Assert.Single(WarningsOf(old)), StringComparison.Ordinal);
-            Assert.Empty(WarningsOf(plain));
+            Assert.EndsWith(advice, RefusalOf($"{key}={text}"), StringComparison.Ordinal);
+            Assert.Equal($"{Read($"{key}=00:30:00").Nodes[0]}", $"{Read($"{key}=30m").Nodes[0]}");
         }
-
-        var days = Read("Retention:MaxAge=72:00:00");
-        Assert.Equal(TimeSpan.FromDays(72), days.Nodes[0].Retention.MaxAge);
-        Assert.Contains("is read as 72 days", Assert.Single(WarningsOf(days)), StringComparison.Ordinal);
-        Assert.Contains("read as 10 days; use a time from 100ms to 1h", Assert.Throws<ConfigurationException>(() => Read("Retention:Period=10")).Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("Address=127.0.0.010", "127.0.0.8")]
     [InlineData("DataDirectory=C:\temp", "control character")]
     [InlineData("DataDirectory=M\uFFFDller", "UTF-8")]
-    public void Other_values_that_are_probably_misread_are_reported(string setting, string warning) => Assert.Contains(warning, Assert.Single(WarningsOf(Read(setting))), StringComparison.Ordinal);
+    public void Other_values_that_would_be_misread_are_refused(string setting, string advice) =>
+        Assert.Contains(advice, RefusalOf(setting), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_list_may_have_line_ends_between_its_items() => Assert.Single(Read("Hub:Members=hub-0=127.0.0.1:32000,\n").Nodes[0].HubMembers);
 
     [Fact]
     public void Files_of_settings_secrets_and_users_are_read_however_they_were_saved()

@@ -1,32 +1,39 @@
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>A valid setting that may mean something else than its writer thinks. It keeps its meaning, because nodes run with it.</summary>
-/// <param name="reading">How it is read. Has nothing of a value that may be secret.</param>
-internal sealed partial class AmbiguousSetting(string name, string reading, string advice)
+/// <summary>Refuses a value that .NET would read as something else than its writer may have meant.</summary>
+internal static class AmbiguousSetting
 {
-    /// <param name="settings">Keys below the section.</param>
-    public static List<AmbiguousSetting> In(IEnumerable<(string Key, string? Value)> settings) =>
-        [.. settings.Select(setting => Of(setting.Key, setting.Value ?? "")).OfType<AmbiguousSetting>()];
+    /// <summary>Throws <see cref="ConfigurationException"/>, which has nothing of a value that may be secret.</summary>
+    /// <param name="key">Below the section.</param>
+    public static void Refuse(string key, string text)
+    {
+        var (name, setting) = ($"{SettingsReader.SectionName}:{key}", KnownSettings.ByKey.GetValueOrDefault(key));
+        if (setting is Setting<TimeSpan> && Durations.MeaningIfAmbiguous(text) is { } meaning && Durations.TryParseSetting(text, out var time))
+        {
+            throw new ConfigurationException(
+                name, text, $"a time needs one of the units ms, s, m, h and d. For {meaning}, write {Durations.Format(time)}.");
+        }
 
-    private static AmbiguousSetting? Of(string key, string text) =>
-        KnownSettings.ByKey.GetValueOrDefault(key) is var setting && setting is Setting<TimeSpan>
-            ? Durations.MeaningIfAmbiguous(text) is { } meaning
-                ? new(key, meaning, $"Write '{text}' with a unit, such as 30s, 48h or 7d")
-                : null
-        : setting is AddressSetting && IPAddress.TryParse(text, out var address)
-            && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() != text
-            ? new(key, address.ToString(), $"Write '{text}' as four numbers without leading zeros")
-        : text.Contains(TextFile.Undecodable) ? new(key, "a text with the character U+FFFD", "Save the file as UTF-8")
-        : text.Any(char.IsControl) ? new(key, "a text with a control character, such as a tab or a line end", @"Remove it; in JSON, write a backslash as \\")
-        : null;
+        if (setting is AddressSetting && IPAddress.TryParse(text, out var address)
+            && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() != text)
+        {
+            throw new ConfigurationException(name, text, $"that would be {address}. Write four numbers without leading zeros.");
+        }
 
-    public void Warn(ILogger logger) => LogAmbiguous(logger, $"{SettingsReader.SectionName}:{name}", reading, advice);
+        if (text.Contains(TextFile.Undecodable))
+        {
+            throw new ConfigurationException(name, "...", "it has the character U+FFFD, which stands for invalid bytes. Save the file as UTF-8.");
+        }
 
-    [LoggerMessage(1, LogLevel.Warning, "{Setting} is read as {Meaning}. {Fix}")]
-    private static partial void LogAmbiguous(ILogger logger, string setting, string meaning, string fix);
+        // A list may have each item on a line of its own.
+        if ((setting is ListSetting ? text.Split(',', StringSplitOptions.TrimEntries) : [text]).Any(item => item.Any(char.IsControl)))
+        {
+            throw new ConfigurationException(
+                name, "...", @"it has a control character, such as a tab or a line end. Remove it; in JSON, write a backslash as \\.");
+        }
+    }
 }

@@ -33,8 +33,7 @@ internal static class SettingValues
         : Durations.TryParseSetting(text, out var value) && setting.Allows(value) ? value
         : throw new ConfigurationException(
             setting.Name, text,
-            $"{(Durations.MeaningIfAmbiguous(text) is { } meaning ? $"that is read as {meaning}; " : "")}use a time from "
-            + $"{Durations.Format(setting.Min)} to {Durations.Format(setting.Max)}, with one of the units ms, s, m, h and d.");
+            $"use a time from {Durations.Format(setting.Min)} to {Durations.Format(setting.Max)}, with one of the units ms, s, m, h and d.");
 
     /// <summary>One value with commas, or numbered values.</summary>
     public static List<string> List(this IConfigurationSection section, Setting setting)

@@ -15,8 +15,8 @@ internal sealed class SettingsFile(string path, IConfiguration values, Dictionar
     {
         try
         {
-            // Not strict: a comment may be in any encoding, and AmbiguousSetting reports a value.
-            var json = Encoding.UTF8.GetBytes(TextFile.Read(path, isStrict: false));
+            // Not strict: a comment may be in any encoding, and AmbiguousSetting refuses a value.
+            var json = Encoding.UTF8.GetBytes(TextFile.Read(path, isStrict: false, open: ServiceUser.OpenRead));
             var lines = LinesOf(json);
             using var stream = new MemoryStream(json);
             var values = new ConfigurationBuilder().AddJsonStream(stream).Build();

@@ -18,9 +18,6 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
 
     /// <summary>Null for a single node.</summary>
     internal DevelopmentLayout? Development { get; init; }
-
-    /// <summary>Values that may mean something else than their writer thinks.</summary>
-    internal IReadOnlyList<AmbiguousSetting> Ambiguous { get; init; } = [];
 }
 
 /// <summary>
@@ -60,7 +57,7 @@ public static class SettingsReader
             throw new ConfigurationException($"{SectionName}:{mixed}", mixedValue, "it is for the development cluster only and cannot be combined with the settings of a node. Remove one or the other.");
         }
 
-        var ambiguous = AmbiguousSetting.In(keys);
+        keys.ForEach(one => AmbiguousSetting.Refuse(one.Key, one.Value ?? ""));
         if (isDevelopment)
         {
             if (!string.IsNullOrEmpty(environment) && !environment.Equals("Development", StringComparison.OrdinalIgnoreCase))
@@ -71,11 +68,10 @@ public static class SettingsReader
                     + "Set Role to 'hub' or 'replica', and NodeId, Region and DataDirectory.");
             }
 
-            var layout = DevelopmentLayout.Read(section, Origins(section, KnownSettings.DevelopmentOrigins));
-            return layout.ToSettings() with { Ambiguous = ambiguous };
+            return DevelopmentLayout.Read(section, Origins(section, KnownSettings.DevelopmentOrigins)).ToSettings();
         }
 
-        return new(false, [Node(section, lookUp).AtCertifiedAddress()]) { Ambiguous = ambiguous };
+        return new(false, [Node(section, lookUp).AtCertifiedAddress()]);
     }
 
     private static bool IsKnown(string key) =>
@@ -430,7 +426,7 @@ public static class SettingsReader
         {
             return new FileInfo(path) is { Length: > MaxBytes }
                 ? throw new ConfigurationException(setting, path, "the file is longer than 64 KiB. Write nothing but the connection string into it.")
-                : TextFile.Read(path, isStrict: true).Trim();
+                : TextFile.Read(path, isStrict: true, open: ServiceUser.OpenRead).Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
