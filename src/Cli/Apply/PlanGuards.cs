@@ -7,8 +7,8 @@ using Quicksilver.Policies;
 namespace Quicksilver.Cli.Apply;
 
 /// <summary>
-/// Checks a plan against the guards that the caller may learn. The hub decides, but only for one transaction at a time, and only after
-/// the pull request is merged.
+/// Checks a plan against the default limit on deletions, and against the guards that the caller may learn. The hub decides on guards,
+/// but only for one transaction at a time, and only after the pull request is merged.
 /// </summary>
 internal static class PlanGuards
 {
@@ -17,6 +17,15 @@ internal static class PlanGuards
     {
         var violations = overrides ? [] : await CheckValuesAsync(run, keyspace, plan);
         var deletes = plan.Count(ApplyAction.Delete);
+
+        // Input without keys has needed --allow-empty, which confirms its deletions.
+        var after = plan.Unchanged + plan.Steps.Count(step => step.Value is not null);
+        var before = after + deletes - plan.Count(ApplyAction.Create);
+        if (!overrides && after > 0 && DefaultDeleteLimit.IsExceeded(deletes, before, after))
+        {
+            violations.Add($"the input lacks {deletes} of {before} keys, which is more than the default limit permits. Is it complete?");
+        }
+
         var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
         if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
         {

@@ -28,7 +28,7 @@ internal static class ImportCommand
         var maxDelete = new Option<string[]>(MaxDelete.Option)
         {
             Description = "Delete nothing if the file lacks more keys: a number, or a share of the keys below the prefix such as 5%; "
-                + "repeat it for both",
+                + "repeat it for both. Default: 10 keys, or more if half of the keys stay and the list shrinks by at most 20%",
             HelpName = "N|N%",
         };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };

@@ -49,7 +49,7 @@ internal sealed record ImportPlan(
         BatchRows = Batch, DeletionRows = Batch, AtomicRows = HasOwnBatch || Rate > 0 ? Batch : Limits.MaxMutations, Rate = Rate,
         PutsDespiteRefusedDeletes = true, OverrideOption = "--override-guard", InputName = "file",
         MaxDeletes = MaxDelete.Keys, MaxDeletePercent = MaxDelete.Percent,
-        MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option,
+        MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option, NoLimitOption = $"{MaxDelete.Option} 100%",
     };
 
     public bool IsTable => Format is ImportFormat.Csv or ImportFormat.List;

@@ -68,8 +68,8 @@ internal sealed class ImportRun
             && char.IsAsciiLetterOrDigit((char)last))
         {
             var into = Encoding.UTF8.GetString(plan.Into);
-            throw new ArgumentException($"--delete-missing with --into {into} would also delete keys such as {into}2/a. "
-                + $"End the prefix with a separator, or add --prefix {into}/ if all keys of the file start with one.");
+            throw new ArgumentException($"--delete-missing with --into {Shell.Word(into)} would also delete keys such as {into}2/a. "
+                + $"End the prefix with a separator, or, if all keys of the file start with one, add --prefix {Shell.Word($"{into}/")}");
         }
 
         using var progress = new ProgressLine(run);
@@ -107,11 +107,6 @@ internal sealed class ImportRun
         if (_report.ForeseenRefusal is { } refusal)
         {
             _run.Warn(refusal);
-        }
-        else if (_importer.Deletions.UnlimitedLoss is var (deleted, before))
-        {
-            var repair = _plan.Writes ? " If it is incomplete, import the complete file now." : "";
-            _run.Warn($"{_plan.Name} lacks {deleted} of {before} keys.{repair} To refuse such a file, add {MaxDelete.Option}.");
         }
 
         if (!_plan.Writes && !_plan.IsDryRun)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quicksilver.Cli.Import;
 
-/// <summary>The limits of <c>--max-delete</c>; null for none.</summary>
+/// <summary>The limits of <c>--max-delete</c>; without either, the default limit applies.</summary>
 internal readonly record struct MaxDelete(long? Keys, double? Percent)
 {
     public const string Option = "--max-delete";

@@ -4,11 +4,10 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>Compares the total of a replacement's deletions with the job's own limits, and with the guard of the keyspace.</summary>
-internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings, ImportTally tally, CancellationToken cancellation)
+/// <param name="isHolding">Returns false once the puts have needed batches, or in a dry run would have.</param>
+internal sealed class DeletionCheck(
+    IKeyspace keyspace, ImportSettings settings, ImportTally tally, InputKeys input, Func<bool> isHolding, CancellationToken cancellation)
 {
-    /// <summary>A shorter list often changes completely.</summary>
-    private const int FewKeys = 10;
-
     private readonly DeleteGuard _guard = new(keyspace, settings.OverridesGuard, settings.HasAllRights, cancellation);
     private long _missing;
     private long _before;
@@ -20,13 +19,18 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
 
     /// <summary>If so, the puts are refused too. Their keys would count in the next run, which could then pass.</summary>
     /// <remarks>In binary fractions, 0.57 % of 10,000 keys would be less than 57.</remarks>
-    public bool ExceedsOwnShare => _missing * 100 > (decimal?)settings.MaxDeletePercent * _before;
+    public bool ExceedsOwnShare => ExceedsDefault || _missing * 100 > (decimal?)settings.MaxDeletePercent * _before;
 
-    /// <summary>The deletions and the keys before them, if the job has no limit and deletes most keys, as a truncated input does.</summary>
-    public (long Deleted, long Before)? UnlimitedLoss =>
-        settings is { MaxDeletes: null, MaxDeletePercent: null, OverridesGuard: false } && _before >= FewKeys && _missing * 2 > _before
-            ? (_missing, _before)
-            : null;
+    /// <summary>
+    /// Invariant: a retry gets the same refusal. Batches are written before the count, and the retry finds their keys stored. So a
+    /// replacement in batches is refused only if it would also be refused with its whole input stored.
+    /// </summary>
+    private bool ExceedsDefault => settings is { MaxDeletes: null, MaxDeletePercent: null, OverridesGuard: false }
+        && (IsOneFolder || (DefaultDeleteLimit.IsExceeded(_missing, _before, input.Count)
+            && (isHolding() || DefaultDeleteLimit.IsExceeded(_missing, input.Count + _missing, input.Count))));
+
+    /// <summary>True if the input looks like the export of one prefix, which would delete the keys of all others.</summary>
+    private bool IsOneFolder => input.MissingOutside > DefaultDeleteLimit.FewKeys;
 
     /// <summary>Keys that were added to the keyspace. The tally of a dry run counts rows that it does not write.</summary>
     public long Added => settings.IsDryRun ? 0 : tally[RowOutcome.Added];
@@ -40,6 +44,15 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
         if (missing == 0)
         {
             return;
+        }
+
+        if (ExceedsDefault)
+        {
+            ExceedsOwnLimit = true;
+            var folder = IsOneFolder ? $"All its keys start with '{input.Folder}': to replace only such keys, give that as the prefix. " : "";
+            throw Refuse(
+                "which is more than the default limit permits",
+                $"{folder}If the {settings.InputName} is complete, repeat it with {settings.NoLimitOption}");
         }
 
         if (FindExceededLimit() is { } limit)

@@ -59,6 +59,9 @@ internal sealed record ImportSettings
     /// <summary>What the caller calls <see cref="MaxDeletePercent"/>.</summary>
     public string MaxDeletePercentOption { get; init; } = nameof(ReplaceOptions.MaxDeletePercent);
 
+    /// <summary>How the caller permits any number of deletions.</summary>
+    public string NoLimitOption { get; init; } = $"{nameof(ReplaceOptions.MaxDeletePercent)} = 100";
+
     /// <summary>What the caller calls its input.</summary>
     public string InputName { get; init; } = "input";
 

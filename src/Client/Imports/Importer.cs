@@ -31,7 +31,7 @@ internal sealed class Importer
         _comparer = new(_stored, _writer, settings, OnComparedAsync);
         _held = settings.IsReplacement || settings.IsDryRun ? new(settings.AtomicRows) : null;
         Keys = new(keyspace, _stored, settings.Prefix);
-        Deletions = new(keyspace, settings, Tally, cancellation);
+        Deletions = new(keyspace, settings, Tally, Keys, () => IsHolding, cancellation);
     }
 
     public ImportTally Tally { get; }

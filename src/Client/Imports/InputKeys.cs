@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -13,13 +14,26 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
     // False for a key that the input has, but whose value the import leaves as it is.
     private readonly KeyDigests<bool> _isImported = new();
     private readonly PrefixNeighbours _neighbours = new(prefix);
+    private byte[]? _folder;
 
     public int Count => _isImported.Count;
+
+    /// <summary>The start that all keys of the input share, up to its last '/'.</summary>
+    public string Folder => Encoding.UTF8.GetString(_folder ?? []);
+
+    /// <summary>How many of the keys that <see cref="FindMissingAsync"/> has found are outside of <see cref="Folder"/>.</summary>
+    public long MissingOutside { get; private set; }
 
     /// <summary>Returns false if the input has had the key before.</summary>
     public bool Add(Key key, bool isImported)
     {
         _neighbours.AddInput(key);
+        if (_folder is null || !key.Span.StartsWith(_folder))
+        {
+            var shared = _folder is null ? key.Span : key.Span[..key.Span.CommonPrefixLength(_folder)];
+            _folder = shared[..(shared.LastIndexOf((byte)'/') + 1)].ToArray();
+        }
+
         return _isImported.TryAdd(key.Span, isImported, out _);
     }
 
@@ -28,12 +42,14 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
     public async Task<(long Stored, long Missing, IAsyncEnumerable<Key> Keys)> FindMissingAsync(CancellationToken cancellation)
     {
         var (all, missing, kept) = (0L, 0L, new List<Key>());
+        MissingOutside = 0;
         await foreach (var page in stored.ListAsync(prefix, cancellation).ConfigureAwait(false))
         {
             all += page.Count;
             foreach (var key in MissingOf(page))
             {
                 _neighbours.ThrowIfIncluded(key);
+                MissingOutside += key.Span.StartsWith(_folder) ? 0 : 1;
                 if (missing++ < MaxKept)
                 {
                     kept.Add(key);

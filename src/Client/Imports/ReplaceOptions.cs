@@ -13,12 +13,13 @@ public sealed record ReplaceOptions
     /// <summary>Reports the differences, and writes nothing. Throws if the deletions would be refused. Default false.</summary>
     [Id(2)] public bool DryRun { get; init; }
 
-    /// <summary>As <see cref="WriteOptions.OverrideGuard"/>. Default false.</summary>
+    /// <summary>As <see cref="WriteOptions.OverrideGuard"/>. It also lifts the default limit on deletions. Default false.</summary>
     [Id(3)] public bool OverrideGuard { get; init; }
 
     /// <summary>
     /// If the rows lack more keys than this, the call deletes none and fails with GuardRefused, even with <see cref="OverrideGuard"/>.
-    /// Null for no limit.
+    /// If neither limit is set, the call fails if it would delete more than ten keys, and either delete over half of the keys or
+    /// shorten the list by over 20 %.
     /// </summary>
     [Id(4)] public long? MaxDeletes { get; init; }
 

@@ -1,11 +1,10 @@
 using System.Text;
-using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>One call of <see cref="KeyspaceReplaceExtensions"/>. It checks the application's rows, and gives them to an importer.</summary>
-internal sealed partial class Replacement(IKeyspace keyspace, ReplaceOptions options, CancellationToken cancellation)
+internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, CancellationToken cancellation)
 {
     private readonly byte[] _prefix = Encoding.UTF8.GetBytes(options.Prefix ?? "");
     private readonly List<Key> _added = [], _changed = [], _deleted = [];
@@ -14,7 +13,7 @@ internal sealed partial class Replacement(IKeyspace keyspace, ReplaceOptions opt
     {
         if (options is { MaxDeletes: < 0 } or { MaxDeletePercent: not (null or (>= 0 and <= 100)) })
         {
-            throw new ArgumentException("MaxDeletes must not be negative, and MaxDeletePercent must be 0 to 100. For no limit, use null.");
+            throw new ArgumentException("MaxDeletes must not be negative, and MaxDeletePercent must be 0 to 100. For no limit, set MaxDeletePercent to 100.");
         }
 
         var settings = new ImportSettings
@@ -43,11 +42,6 @@ internal sealed partial class Replacement(IKeyspace keyspace, ReplaceOptions opt
         {
             var written = (KeyspaceClient)client.Keyspace(keyspace.Name.Value);
             KeyspaceStaging.Imply(written, seen.Position with { Revision = importer.Revision }, _prefix);
-        }
-
-        if (!options.DryRun && importer.Deletions.UnlimitedLoss is var (deleted, before) && keyspace is IClientKeyspace own)
-        {
-            DeletedMostKeys(own.Client.Loggers.CreateLogger<QuicksilverClient>(), keyspace.Name.Value, deleted, before);
         }
 
         var changed = tally[RowOutcome.Changed] + tally[RowOutcome.Uncompared];
@@ -143,7 +137,4 @@ internal sealed partial class Replacement(IKeyspace keyspace, ReplaceOptions opt
             cause.Code, $"The replacement has written {tally.Written} keys{unknown}.{advice} Its last step failed: {text}",
             tally.Unknown > 0 ? WriteOutcome.Unknown : WriteOutcome.Committed, cause);
     }
-
-    [LoggerMessage(30, LogLevel.Warning, "A replacement in keyspace '{Keyspace}' has deleted {Deleted} of {Before} keys. If its rows were incomplete, repeat it with all rows. To refuse such a replacement, set MaxDeletes or MaxDeletePercent")]
-    private static partial void DeletedMostKeys(ILogger logger, string keyspace, long deleted, long before);
 }

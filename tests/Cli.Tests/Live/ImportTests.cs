@@ -120,7 +120,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var keyspace = await node.KeyspaceAsync();
         await ImportAsync(keyspace, string.Concat(Enumerable.Range(0, 97).Select(i => Row($"k{i}", "v"))) + Row("shop/1", "a") + Row("shop/2", "b") + Row("shop/3", "c"));
         Assert.Equal(ExitCodes.Ok, (await node.QsAsync("guard", "set", keyspace, "--deletes", "5%", "--yes")).Code);
-        Assert.Equal(ExitCodes.Guarded, (await ReplaceAsync(keyspace, Row("k0", "v"), "--yes")).Code);
+        Assert.Equal(ExitCodes.Guarded, (await ReplaceAsync(keyspace, Row("k0", "v"), "--yes", "--max-delete", "100%")).Code);
         var run = await ReplaceAsync(keyspace, Row("shop/1", "a"), "--prefix", "shop/", "--yes");
         Assert.Equal((ExitCodes.Ok, ""), (run.Code, run.Errors));
         Assert.Equal(Row("shop/1", "a"), (await node.QsAsync("export", keyspace, "--prefix", "shop/")).Output);

@@ -38,7 +38,7 @@ public sealed class DataSetRightsTests(LimitedCluster limited) : IClassFixture<L
         await limited.QsAsync("put", "part", "secret", "value");
         var keys = client.Keyspace("part");
         await keys.ReplaceAsync(ReplaceTests.Rows(1_000), new() { Prefix = "k" }, Stop);
-        Assert.Equal(997, (await keys.ReplaceAsync(ReplaceTests.Rows(3), new() { Prefix = "k" }, Stop)).Deleted);
+        Assert.Equal(997, (await keys.ReplaceAsync(ReplaceTests.Rows(3), new() { Prefix = "k", MaxDeletes = 997 }, Stop)).Deleted);
 
         Assert.Equal("part\t4 keys\t20 bytes\n", await limited.QsAsync("keyspace", "size", "part"));
         Assert.Equal(new(3, 9, true), await keys.GetSizeAsync(cancellation: Stop));

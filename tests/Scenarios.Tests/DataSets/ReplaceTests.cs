@@ -176,7 +176,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     {
         await Keys.ReplaceAsync(Rows(12_000), cancellation: Stop);
         await shared.Cluster.RunAsync($"guard set {_name} --deletes 11000 --yes");
-        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => Keys.ReplaceAsync(Rows(1, "new"), cancellation: Stop));
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => Keys.ReplaceAsync(Rows(1, "new"), new() { MaxDeletePercent = 100 }, Stop));
         Assert.Equal((QuicksilverErrorCode.GuardRefused, WriteOutcome.NotCommitted), (refusal.Code, refusal.Outcome));
         await AssertHasAsync(Keys, Rows(12_000));
 
@@ -299,7 +299,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
 
     private static async Task ImportAsync(IKeyspace keys, ImportSettings settings, List<KeyValuePair<string, string>> rows)
     {
-        var importer = new Importer(keys, settings, Stop);
+        var importer = new Importer(keys, settings with { MaxDeletePercent = 100 }, Stop);
         try
         {
             foreach (var (line, (key, value)) in rows.Index())

@@ -23,7 +23,8 @@ internal sealed record ReplacementRound(string Caller, string? Guard, int Stored
 
     public int? Batch { get; init; }
 
-    public int? MaxPercent { get; init; }
+    /// <summary>At 100, only guards limit the deletions.</summary>
+    public int MaxPercent { get; init; } = 100;
 
     public int KeyLength { get; init; }
 
@@ -49,7 +50,7 @@ internal sealed record ReplacementRound(string Caller, string? Guard, int Stored
         {
             UsesQs = random.Next(2) == 0, IsStaged = random.Next(3) == 0, Overrides = random.Next(4) == 0,
             Added = random.Next(100), Beside = beside, Batch = random.Next(2) == 0 ? random.Next(5, 20) : null,
-            MaxPercent = random.Next(4) == 0 ? (missing * 100 / stored) + random.Next(2) : null,
+            MaxPercent = random.Next(4) == 0 ? (missing * 100 / stored) + random.Next(2) : 100,
         };
     }
 }
@@ -154,7 +155,7 @@ internal sealed class ReplacementRounds(
         var line = $"import {keyspace} {PathOf("rows.csv")} --prefix a/ --delete-missing";
         line += round.Overrides ? " --override-guard" : "";
         line += round.Batch is { } batch ? $" --batch {batch}" : "";
-        line += round.MaxPercent is { } percent ? $" --max-delete {percent}%" : "";
+        line += $" --max-delete {round.MaxPercent}%";
         var dry = await QsAsync(round.Caller, $"{line} --dry-run --json");
         Assert.True(dry.Code == (round.ExceedsOwnLimit ? Guarded : 0), dry.Errors);
         var real = await QsAsync(round.Caller, $"{line} --yes");

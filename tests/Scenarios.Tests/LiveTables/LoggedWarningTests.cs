@@ -29,19 +29,6 @@ public sealed class LoggedWarningTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(null, true)]
-    [InlineData(100L, false)]
-    public async Task Replacement_without_a_limit_logs_that_it_has_deleted_most_keys(long? maxDeletes, bool warns)
-    {
-        var keys = _client.Keyspace(_name);
-        await keys.ReplaceAsync(ReplaceTests.Rows(100), cancellation: Stop);
-
-        await keys.ReplaceAsync(ReplaceTests.Rows(3), new() { MaxDeletes = maxDeletes }, Stop);
-
-        Assert.Equal(warns, _log.Has("has deleted 97 of 100 keys"));
-    }
-
-    [Theory]
     [InlineData("field", true)]
     [InlineData("field and local", true)]
     [InlineData("method", true)]
