@@ -47,6 +47,10 @@ internal static class LagCommand
     {
         // The newest that anybody has: the hub's leader, where it answers.
         var newest = inspection.Nodes.Max(node => node.Position.Revision.Value);
+
+        // If all nodes that answer are cut off, the hub may have any number of later revisions.
+        var isNewestKnown = inspection.Nodes.Any(node => node.Lag <= Diagnosis.MaxLag);
+        long? BehindNewest(NodeStatus node) => isNewestKnown ? newest - node.Position.Revision.Value : null;
         var replicas = inspection.Nodes.Where(node => node.Role == NodeRole.Replica).ToList();
         if (run.Json)
         {
@@ -58,7 +62,15 @@ internal static class LagCommand
                     json.WriteString("region", node.Region.Value);
                     json.WriteString("source", node.Path is [var source, ..] ? source.Value : null);
                     json.WriteNumber("revision", node.Position.Revision.Value);
-                    json.WriteNumber("behindNewest", newest - node.Position.Revision.Value);
+                    if (BehindNewest(node) is { } lacking)
+                    {
+                        json.WriteNumber("behindNewest", lacking);
+                    }
+                    else
+                    {
+                        json.WriteNull("behindNewest");
+                    }
+
                     if (node.LagRevisions is { } behind)
                     {
                         json.WriteNumber("behindSource", behind);
@@ -89,9 +101,9 @@ internal static class LagCommand
             {
                 table.Add(
                     node.Node.Value, node.Region.Value, node.Path is [var source, ..] ? source.Value : "", node.Position.Revision.ToString(),
-                    (newest - node.Position.Revision.Value).ToString(CultureInfo.InvariantCulture),
+                    BehindNewest(node)?.ToString(CultureInfo.InvariantCulture) ?? "?",
                     node.LagRevisions?.ToString(CultureInfo.InvariantCulture) ?? "?",
-                    WriteReach.ShownLag(node.Lag, newest - node.Position.Revision.Value) is { } lag ? $"{lag.TotalSeconds.ToString("0.000", CultureInfo.InvariantCulture)} s" : "?",
+                    WriteReach.ShownLag(node.Lag, BehindNewest(node)) is { } lag ? $"{lag.TotalSeconds.ToString("0.000", CultureInfo.InvariantCulture)} s" : "?",
                     node.State);
             }
 

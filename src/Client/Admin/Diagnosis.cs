@@ -321,7 +321,8 @@ internal static class Diagnosis
         {
             yield return Explain(
                 ProblemKind.Lagging, 3,
-                $"{node.Node} lags: last caught up {node.Lag.Value.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago, {node.LagRevisions} revisions behind its upstream.",
+                $"{node.Node} lags: last caught up {node.Lag.Value.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s ago"
+                + (node.LagRevisions is { } behind ? $", {behind} revisions behind its upstream." : "."),
                 "quicksilverlaghigh", "qs lag");
         }
         else if (node is { Role: NodeRole.Replica, Lag: null })

@@ -70,8 +70,8 @@ internal sealed class NodeInstruments : IDisposable
     public static void AddLag(Meter meter, INodeRole role, Func<KeyValuePair<string, object?>[]> upstream)
     {
         meter.CreateObservableGauge(
-            "quicksilver.lag.revisions", () => Measure(role.LagRevisions, upstream()),
-            description: "Revisions that the upstream has and the node has not applied; 0 on a hub member, and absent while unknown.");
+            "quicksilver.lag.revisions", () => Measure(role.KnownLagRevisions, upstream()),
+            description: "Revisions that the upstream has and the node has not applied; 0 on a hub member. Absent while unknown, as on a node that is cut off from the hub.");
         meter.CreateObservableGauge(
             "quicksilver.lag", () => Measure(role.Node.Clock.Age?.TotalSeconds, upstream()), unit: "s",
             description: "Time since the node was last caught up with the hub, up to about 3 s for an idle replica; the label source is its upstream. On a hub member: since it last had a leader and had applied all commits. Absent while unknown.");

@@ -41,7 +41,7 @@ internal sealed class NodeMonitor(
             var (condition, sentence) = Describe();
             return role.Complete(new(
                 _node.Node, _node.Role, _node.Region, _node.Gateway, progress.Cluster, progress.Position, progress.Chain, RaftRole.None,
-                Term: default, role.LagRevisions, _node.Clock.Age, sentence, [.. _node.CurrentUpstreams], downstreams?.Status ?? [],
+                Term: default, role.KnownLagRevisions, _node.Clock.Age, sentence, [.. _node.CurrentUpstreams], downstreams?.Status ?? [],
                 progress.FullCopies, s_version, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0, _node.Store.Waiters.Inside,
                 Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
             {

@@ -42,6 +42,9 @@ internal interface INodeRole : IAsyncDisposable
     /// <summary>Revisions that the upstream has and this node lacks; null if that is unknown.</summary>
     long? LagRevisions { get; }
 
+    /// <summary>What the node reports. A node that is cut off hears of no revision, so it reports 0 only while it is in sync with the hub.</summary>
+    long? KnownLagRevisions => LagRevisions is var lag && (lag > 0 || Node.Clock.Age <= Diagnosis.MaxLag) ? lag : null;
+
     /// <summary>What the node is doing, if its storage is healthy.</summary>
     (NodeCondition Condition, string Sentence) Describe();
 

@@ -87,7 +87,8 @@ internal sealed class ReplicaRole : INodeRole
     /// <summary>Never completes: a replica that cannot apply still serves what it has.</summary>
     public Task<Exception> Fault { get; } = new TaskCompletionSource<Exception>().Task;
 
-    public long? LagRevisions => _clock.LagRevisions;
+    /// <summary>The last revision of a silent upstream says nothing about now.</summary>
+    public long? LagRevisions => _clock.Silence > Diagnosis.MaxLag ? null : _clock.LagRevisions;
 
     public string Repair => "installing a snapshot";
 
@@ -131,7 +132,7 @@ internal sealed class ReplicaRole : INodeRole
             }
 
             // Records that are known and not here: the age says for how long. A node that is cut off knows of none.
-            if (LagRevisions is > 0 && !(age <= _settings.MaxLag) && !(isExplained && age is not null))
+            if (_clock.LagRevisions is > 0 && !(age <= _settings.MaxLag) && !(isExplained && age is not null))
             {
                 return age is { } lag ? $"the node lags its upstream by {lag.TotalSeconds:0} s" : "the node has not caught up with its upstream yet";
             }

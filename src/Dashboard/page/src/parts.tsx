@@ -28,7 +28,7 @@ export function Old({ seconds, since }: { seconds: number; since?: number }) {
 
 /** The lag in seconds, or null if it is not known. The few seconds of an idle copy are only the age of its last heartbeat. */
 export function shownLag(revisions: number | null, seconds: number | null): number | null {
-    if (revisions === null || seconds === null) {
+    if (seconds === null) {
         return null;
     }
 
@@ -38,7 +38,7 @@ export function shownLag(revisions: number | null, seconds: number | null): numb
 /** How far a copy is behind. */
 export function Behind({ revisions, seconds }: { revisions: number | null; seconds: number | null }) {
     const lag = shownLag(revisions, seconds);
-    return lag === null ? <>not known</> : <>{duration(lag)}{revisions! > 0 && <small class="more"> {count(revisions!)} rev.</small>}</>;
+    return lag === null ? <>not known</> : <>{duration(lag)}{revisions !== null && revisions > 0 && <small class="more"> {count(revisions)} rev.</small>}</>;
 }
 
 /** Longer names may take more than one line. */
