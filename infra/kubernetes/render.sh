@@ -41,7 +41,7 @@ patches:
       - { op: replace, path: /metadata, value: { name: restore, labels: { app.kubernetes.io/name: quicksilver-restore } } }
       - { op: replace, path: /spec/backoffLimit, value: 3 }
       - { op: replace, path: /spec/template/spec/containers/0/name, value: restore }
-      - { op: replace, path: /spec/template/spec/containers/0/command, value: [/qs/qs, restore, $(BACKUP), /data/node, --timeout, 2m] }
+      - { op: replace, path: /spec/template/spec/containers/0/command, value: [/qs/qs, restore, $(BACKUP), /data/node, --accept-loss, --timeout, 2m] }
       - { op: remove, path: /spec/template/spec/containers/0/env }
       - { op: test, path: /spec/template/spec/containers/0/volumeMounts/1/name, value: secrets }
       - { op: replace, path: /spec/template/spec/containers/0/volumeMounts/1, value: { name: data, mountPath: /data } }

@@ -21,8 +21,8 @@ public static class ExitCodes
     public const int NotFound = 3;
 
     /// <summary>
-    /// A condition such as <c>--if-revision</c> or <c>--plan</c> did not hold, a plan found drift, or a rollout is held or rejects an
-    /// order.
+    /// A condition such as <c>--if-revision</c> or <c>--plan</c> did not hold, a plan found drift, a rollout is held or rejects an
+    /// order, or a restore would drop writes of a running node.
     /// </summary>
     public const int ConditionFailed = 4;
 
@@ -38,7 +38,10 @@ public static class ExitCodes
     /// <summary>A guard rejects the write, or the keyspace is staged. Nothing was changed.</summary>
     public const int Guarded = 7;
 
-    /// <summary><c>qs plan --check</c> found a difference, or <c>--wait</c> an instance that lacks the change.</summary>
+    /// <summary>
+    /// <c>qs plan --check</c> found a difference, or <c>--wait</c> an instance that lacks the change. <c>qs backup</c> saved all that its
+    /// node has, but the hub may have later writes.
+    /// </summary>
     public const int Differs = 8;
 
     /// <summary>The code for a failure of a call.</summary>

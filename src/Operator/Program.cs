@@ -20,8 +20,8 @@ try
             return await InPodAsync(StatusWait.RunAsync);
         case ["test", var certificate, var writer, .. var readers]:
             return await InstallationCheck.RunAsync(certificate, writer, readers, stop.Token);
-        case ["verify-backup", var backup, var at, .. var clusters]:
-            return await BackupCheck.RunAsync(backup, at, clusters, StandardStreams.OpenOutput(), Console.Error, stop.Token);
+        case ["verify-backup", var backup, var at, var newest, .. var clusters]:
+            return await BackupCheck.RunAsync(backup, at, newest, clusters, StandardStreams.OpenOutput(), Console.Error, stop.Token);
         case ["fetch-backup", var volume, var id, var backup, .. var options]:
             return await new RestoreVolume(volume, id).FetchAsync(backup, options, StandardStreams.OpenOutput(), Console.Error);
         case ["switch-volume", var volume, var id]:

@@ -13,7 +13,9 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
 
     private const string Region = "eu-0";
 
-    private string Backup => Path.Combine(cluster.Nodes.Data, "backup");
+    private int _backups;
+
+    private string Backup => Path.Combine(cluster.Nodes.Data, $"backup-{_backups}");
 
     /// <param name="kills">Also measures what is repeated after a restart.</param>
     public static async Task RunAsync(string checkout, string directory, long keys, TimeSpan roundTrip, bool kills, CancellationToken stop)
@@ -148,6 +150,8 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
             Directory.Delete(Backup, recursive: true);
         }
 
+        // qs refuses a directory whose backup has vanished.
+        _backups++;
         return cluster.QsAsync(["backup", Backup], link.Address, killAfter: killAfter);
     }
 

@@ -21,6 +21,7 @@ spec:
         - restore
         - $(BACKUP)
         - /data/node
+        - --accept-loss
         - --timeout
         - 2m
         envFrom:

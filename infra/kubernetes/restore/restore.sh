@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Verifies the backup, and only then deletes the volumes of the hub and restores it. Run it again if it was interrupted.
-#   restore.sh OVERLAY [--skip-verify] [OPTIONS OF KUBECTL]     OVERLAY is yours of this directory; the default namespace is quicksilver
+#   restore.sh OVERLAY --accept-loss [--skip-verify] [OPTIONS OF KUBECTL]     OVERLAY is yours of this directory; the default namespace is quicksilver
 set -euo pipefail
 
 fail() {
@@ -8,11 +8,19 @@ fail() {
     exit "${2:-1}"
 }
 
-[ -d "${1:-}" ] || fail "usage: $0 OVERLAY [--skip-verify] [--context NAME] [--namespace NAME] [other options of kubectl]" 2
-overlay=$1 verify=yes options=()
+[ -d "${1:-}" ] || fail "usage: $0 OVERLAY --accept-loss [--skip-verify] [--context NAME] [--namespace NAME] [other options of kubectl]" 2
+overlay=$1 verify=yes confirmed='' options=()
 for option in "${@:2}"; do
-    if [ "$option" = --skip-verify ]; then verify=; else options+=("$option"); fi
+    case $option in
+        --skip-verify) verify= ;;
+        --accept-loss) confirmed=yes ;;
+        *) options+=("$option") ;;
+    esac
 done
+
+# The jobs have no certificate, so they cannot ask the nodes whether the backup has all writes.
+[ -n "$confirmed" ] || fail "This deletes the volumes of the hub, and drops all writes that the backup lacks, including revocations. \
+Stop the writers, run the backup job once more, and then add --accept-loss" 2
 
 # Of two values for one option, kubectl takes the later one.
 kube() { kubectl --namespace quicksilver ${options[@]+"${options[@]}"} "$@"; }

@@ -32,12 +32,13 @@ internal static class BackupCommands
         {
             Description = "Ask the nodes at all addresses of all gateways, and read the one that has the most writes",
         };
+        var startOver = new Option<bool>(KnownBackups.OptionName) { Description = "Start a new backup in a directory whose earlier backup is gone" };
         var backup = add(
             new Verb(
                 "backup", Needs.Backup.WithUrls,
                 "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since",
                 "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full-every 7d --keep 30d")
-            { directory, full, fullEvery, keep, follow, newest },
+            { directory, full, fullEvery, keep, follow, newest, startOver },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
                 if (parsed.GetValue(keep) is { } age && Durations.Parse(age) == TimeSpan.Zero)
@@ -55,12 +56,19 @@ internal static class BackupCommands
                     Alternatives = source is null ? null : [.. run.Gateways.Except(source.Silent)],
                     OnTransfer = corrections => times = corrections,
                 };
+                var known = new KnownBackups(run.Around.LoginPath, place);
+                if (!parsed.GetValue(startOver))
+                {
+                    await known.RequireKeptAsync(writer, run.Cancellation);
+                }
+
                 var (done, deleted) = await BackupRoom.WriteAsync(
                     () => writer.WriteAsync(place, parsed.GetValue(full), null, run.Cancellation),
                     () => times is not null && parsed.GetValue(keep) is { } needed
                         ? BackupRetention.Prune(place, Durations.Parse(needed), TimeProvider.System.GetUtcNow(), times, run.Cancellation)
                         : 0);
                 line.Clear();
+                known.Remember(done.Source!.Cluster);
                 deleted += parsed.GetValue(keep) is { } kept ? Prune(place, Durations.Parse(kept), done, run.Cancellation) : 0;
                 if (run.Json)
                 {
@@ -88,7 +96,7 @@ internal static class BackupCommands
                     foreach (var one in new[] { done, done.Later }.OfType<BackupRun>())
                     {
                         run.WriteLine(one.File is null
-                            ? $"nothing has changed since revision {one.Revision}"
+                            ? $"{(done.Shortfall is null ? "nothing has changed" : "the node has received nothing")} since revision {one.Revision}"
                             : $"backed up to revision {one.Revision} ({Text(one.Time)}): {one.File}, {Size(one.Bytes)}");
                     }
 
@@ -99,17 +107,10 @@ internal static class BackupCommands
                     }
                 }
 
-                if (source is { MayLackWrites: true })
+                if (done.Shortfall is { } shortfall)
                 {
-                    await run.Errors.WriteLineAsync(
-                        $"qs: The backup is complete up to revision {(done.Later ?? done).Revision}, but {source.Node.Node} gets no changes from the hub, "
-                        + $"and {string.Join(", ", source.Silent)} may have later writes. Run it again when all nodes answer.");
-                    return ExitCodes.Error;
-                }
-
-                if (done.Source is { } read && NewestSource.IsStale(read))
-                {
-                    run.Warn($"{read.Node} is not in sync with a leader of the hub, so the hub may have later writes than the backup.");
+                    await run.Errors.WriteLineAsync($"qs: {shortfall}");
+                    return ExitCodes.Differs;
                 }
 
                 return ExitCodes.Ok;
@@ -197,7 +198,11 @@ internal static class BackupCommands
         var at = Moment.OptionWithEnd("--at", "State to restore, by default the end of the backup");
         var copy = new Option<bool>("--copy")
         {
-            Description = "Make another cluster, for a test or for staging. Without it the new hub replaces the running one",
+            Description = "Make another cluster, for a test or for staging. Without it the new hub replaces the old one",
+        };
+        var acceptLoss = new Option<bool>(RunningNodes.OptionName)
+        {
+            Description = "Restore without asking the nodes, even if the old hub runs or a node has writes that the backup lacks",
         };
         var ignore = RestoredAccessReport.IgnoreOption();
         var exact = ExactOption();
@@ -207,22 +212,22 @@ internal static class BackupCommands
                 "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
                 "qs restore /backups/prod /var/lib/quicksilver/staging-0 --copy",
                 "qs restore /backups/prod /var/lib/quicksilver/hub-0", "qs restore /backups/prod /var/lib/quicksilver/hub-0 --at 2026-12-24T08:00:00Z")
-            { backup, data, copy, at, ignore, exact },
-            WithNewest(backup, exact, (parsed, run, place) =>
+            { backup, data, copy, at, acceptLoss, ignore, exact },
+            WithNewest(backup, exact, async (parsed, run, place) =>
             {
                 var then = Moment.InBackup(parsed.GetValue(at));
                 var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore)) { IsCopy = parsed.GetValue(copy) };
+                RestoreCopy.RequireEmpty(parsed.GetRequiredValue(data));
+                if (!access.IsCopy && !parsed.GetValue(acceptLoss) && !await RunningNodes.PermitRestoreAsync(run, place))
+                {
+                    return ExitCodes.ConditionFailed;
+                }
+
                 using var progress = new ProgressLine(run);
                 var done = BackupReader.PrepareRestore(
                     place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access, ProgressOn(progress, run));
                 progress.Clear();
                 RestoredAccessReport.Write(run, access);
-                if (!access.IsCopy && then is { Revision: null, Time: null })
-                {
-                    run.Warn($"the restored hub drops all writes after revision {done.Revision}, even if a replica still has them. If a "
-                        + "replica has a higher revision, follow \"Recover from the loss of the hub majority\" in docs/backup.md first.");
-                }
-
                 if (run.Json)
                 {
                     run.WriteJson(json =>
@@ -247,7 +252,7 @@ internal static class BackupCommands
                         released: $"prepared revision {done.Revision} ({Text(done.Time)}). Start the hub node that has this data directory."));
                 }
 
-                return Task.FromResult(ExitCodes.Ok);
+                return ExitCodes.Ok;
             }));
     }
 

@@ -17,11 +17,6 @@ internal sealed record NewestSource(string Gateway, SourceDescription Node, IRea
     /// <summary>How long the other nodes may take once one has answered. The timeout of a backup is often minutes.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
-    /// <summary>True if a silent node may have writes that this one will never get.</summary>
-    public bool MayLackWrites => Silent.Count > 0 && IsStale(Node);
-
-    public static bool IsStale(SourceDescription node) => !(node.Age <= Diagnosis.MaxLag);
-
     public static bool IsAskedFor(ParseResult parsed) =>
         parsed.CommandResult.Command.Options.OfType<Option<bool>>().Any(option => option.Name == OptionName && parsed.GetValue(option));
 

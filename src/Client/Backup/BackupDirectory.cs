@@ -20,6 +20,13 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
 
     public void Prepare(DateTimeOffset now)
     {
+        // Missing parents are the sign of a volume that is not mounted. The backup would then be on the disk that it is to outlive.
+        if (Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory))) is { } parent && !Directory.Exists(parent))
+        {
+            throw new DirectoryNotFoundException($"The directory '{parent}' does not exist, so nothing was backed up. Check that its volume is "
+                + $"mounted. To start a new backup there, first run: mkdir -p {Shell.Word(parent)}");
+        }
+
         foreach (var left in PrivateFiles.CreateDirectory(directory).EnumerateFiles(PartialNames, new EnumerationOptions()))
         {
             if (now - left.LastWriteTimeUtc > KeepPartial)

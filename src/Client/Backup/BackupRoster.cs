@@ -5,7 +5,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The file of a backup that names the replicas, so that a restored hub misses those that do not follow it. Earlier versions ignore it.
+/// The file of a backup that names the nodes. <c>qs restore</c> asks them for later writes, and a restored hub misses the replicas that
+/// do not follow it.
 /// The data can be restored without it, so trouble with this file is a warning.
 /// </summary>
 internal static class BackupRoster
@@ -14,8 +15,12 @@ internal static class BackupRoster
 
     private static readonly BackupFile s_file = new("expected-nodes", IsState: false, default, default);
 
+    /// <summary>The replicas, as a restored hub gets them: see <see cref="RosterEntry.HasAddress"/>.</summary>
+    public static List<RosterEntry> Read(IBackupPlace place, ClusterUuid cluster, Action<string>? warn, CancellationToken cancellation) =>
+        [.. from entry in ReadAll(place, cluster, warn, cancellation) where entry.Role == NodeRole.Replica select entry.WithoutAddress()];
+
     /// <summary>Empty if the place has no such file of this cluster.</summary>
-    public static List<RosterEntry> Read(IBackupPlace place, ClusterUuid cluster, Action<string>? warn, CancellationToken cancellation)
+    public static List<RosterEntry> ReadAll(IBackupPlace place, ClusterUuid cluster, Action<string>? warn, CancellationToken cancellation)
     {
         try
         {
@@ -32,7 +37,7 @@ internal static class BackupRoster
         }
         catch (IOException)
         {
-            // The backup is of an earlier version, or of a cluster without replicas.
+            // The backup is of an earlier version.
             return [];
         }
     }
@@ -47,7 +52,7 @@ internal static class BackupRoster
             return;
         }
 
-        var saved = Read(place, cluster, warn: null, cancellation);
+        var saved = ReadAll(place, cluster, warn: null, cancellation);
         var merged = saved.Concat(told).GroupBy(entry => entry.Node.Value).OrderBy(node => node.Key, StringComparer.Ordinal)
             .Select(node => node.Aggregate((one, other) => one.MergedWith(other))).ToList();
         if (merged.SequenceEqual(saved))
@@ -75,12 +80,9 @@ internal static class BackupRoster
         }
     }
 
-    private static List<RosterEntry> Parse(ClusterUuid cluster, string text) =>
-    [
-        .. from entry in RosterText.Read(cluster, text.Split('\n')) where entry.Role == NodeRole.Replica select entry.WithoutAddress(),
-    ];
+    private static List<RosterEntry> Parse(ClusterUuid cluster, string text) => RosterText.Read(cluster, text.Split('\n'));
 
     private static string Warning(IBackupPlace place, string verb, Exception e) =>
-        $"'{place.NameOf(s_file.Name)}' cannot be {verb}: {e.Message} The data is not affected, but after a restore, "
-        + "check that 'qs status' lists all replicas.";
+        $"'{place.NameOf(s_file.Name)}' cannot be {verb}: {e.Message} The data is not affected, but give 'qs restore' each region's "
+        + "--gateway, and check afterwards that 'qs status' lists all replicas.";
 }

@@ -26,6 +26,12 @@ public sealed record BackupRun(
 
     /// <summary>The node that was read, as it was at the start of the run.</summary>
     [field: NonSerialized] internal SourceDescription? Source { get; init; }
+
+    /// <summary>Why the hub may have writes that the backup lacks; null if the node was in sync with a leader.</summary>
+    internal string? Shortfall => Source is { } node && !(node.Age <= Diagnosis.MaxLag)
+        ? $"The backup is complete up to revision {(Later ?? this).Revision}, but {node.Node} is not in sync with a leader of the hub, "
+            + "which may have later writes. Unless the hub is lost, back up a node that is in sync."
+        : null;
 }
 
 /// <summary>
@@ -60,12 +66,17 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     /// <summary>
     /// Adds what changed since the last run, or the whole state if there is no backup or it cannot be restored. A file gets its name when it is whole and on disk. Throws
     /// <see cref="QuicksilverException"/> where no node answers or the node refuses, <see cref="InvalidDataException"/> where the directory has the backup of
-    /// another cluster, and <see cref="IOException"/>.
+    /// another cluster, and <see cref="IOException"/>. If the node is not in sync with the hub, it saves what the node has, and then throws
+    /// <see cref="QuicksilverException"/>.
     /// </summary>
+    /// <param name="directory">Is created if it is missing. Its parent must exist.</param>
     /// <param name="full">Write the whole state again: a restore has less to apply then, and what is older can be deleted.</param>
     /// <param name="onBytes">Hears how much was written so far.</param>
-    public Task<BackupRun> WriteAsync(string directory, bool full, Action<long>? onBytes, CancellationToken cancellation) =>
-        WriteAsync(new BackupDirectory(directory), full, onBytes, cancellation);
+    public async Task<BackupRun> WriteAsync(string directory, bool full, Action<long>? onBytes, CancellationToken cancellation)
+    {
+        var run = await WriteAsync(new BackupDirectory(directory), full, onBytes, cancellation).ConfigureAwait(false);
+        return run.Shortfall is { } why ? throw new QuicksilverException(QuicksilverErrorCode.Unavailable, why) : run;
+    }
 
     /// <summary>How far the node is that a run would read. Throws <see cref="QuicksilverException"/>.</summary>
     internal async Task<SourceDescription> DescribeAsync(CancellationToken cancellation)

@@ -24,7 +24,7 @@ public sealed class LogSourceGrain(NodeContext node, LogSource source)
 
         // It is part of this answer, because the right to back up does not permit the other calls that name nodes.
         var entries = await roster.ListAsync();
-        return answer with { Roster = RosterText.Write(answer.Cluster, entries.Select(entry => entry.WithoutAddress())) };
+        return answer with { Roster = RosterText.Write(answer.Cluster, entries) };
     }
 
     /// <summary>A paused node names no age, so that no replica fails back to it.</summary>

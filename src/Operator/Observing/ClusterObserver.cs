@@ -95,6 +95,7 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             AwaitingRepair = [.. walk.ToInspection().Starting.Where(node => node.AwaitsRepair).Select(node => node.Node.Value)],
             Absent = [.. absent.Union(unseen)],
             ClustersOfRegions = RestoreRules.ClustersOfRegions(walk.Nodes),
+            NewestNodes = RestoreRules.NewestNodes(walk.Nodes),
             Regions = walk.Nodes.GroupBy(node => node.Region.Value).ToDictionary(region => region.Key, ShardsOf),
         };
     }

@@ -29,6 +29,9 @@ internal sealed record ClusterView
     /// <inheritdoc cref="RestoreRules.ClustersOfRegions"/>
     public IReadOnlyList<string> ClustersOfRegions { get; init; } = [];
 
+    /// <inheritdoc cref="RestoreRules.NewestNodes"/>
+    public string NewestNodes { get; init; } = RestoreRules.NoNodes;
+
     /// <summary>Of each region in which a node answers.</summary>
     public IReadOnlyDictionary<string, ShardView> Regions { get; init; } = new Dictionary<string, ShardView>();
 }

@@ -1,7 +1,7 @@
+using System.Globalization;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Blobs;
 using Quicksilver.Client;
-using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
 
@@ -11,21 +11,36 @@ internal static class BackupCheck
     private const int TimeoutSeconds = 60;
 
     /// <summary>Returns the exit code.</summary>
+    /// <param name="newest">See <see cref="RestoreRules.NewestNodes"/>. The backup must have their writes.</param>
     /// <param name="clusters">See <see cref="RestoreRules.ClustersOfRegions"/>. If it is empty, any cluster is accepted.</param>
     public static async Task<int> RunAsync(
-        string backup, string at, string[] clusters, Stream output, TextWriter errors, CancellationToken cancellation)
+        string backup, string at, string newest, string[] clusters, Stream output, TextWriter errors, CancellationToken cancellation)
     {
         var code = await QsCommand.RunAsync(["backup", "verify", backup, "--at", at, "--timeout", $"{TimeoutSeconds}"], output, errors);
-        if (code != ExitCodes.Ok || clusters is [])
+        if (code != ExitCodes.Ok)
         {
             return code;
         }
 
         var root = BackupPlaces.Of(backup, new(TimeSpan.FromSeconds(TimeoutSeconds), TimeProvider.System));
         var place = BackupHistories.Newest(root, cancellation);
-        var end = place.List(cancellation).Reverse().Select(file => BackupEnds.Peek(place, file, BackupStream.ReadEnd, cancellation))
-            .FirstOrDefault(position => position is not null);
-        if (end is null || clusters.Contains(end.Cluster.ToString()))
+        if (BackupEnd.Find(place, cancellation) is not { } end)
+        {
+            return ExitCodes.Ok;
+        }
+
+        foreach (var entry in newest.Split(','))
+        {
+            if (entry.Split('/') is [var cluster, var history, var revision] && cluster == end.Cluster.ToString()
+                && end.FindLoss("A running node", history, new(long.Parse(revision, CultureInfo.InvariantCulture))) is { } loss)
+            {
+                await errors.WriteLineAsync($"{loss} Stop the writers and run the backup job first. "
+                    + "To drop those writes, including revocations and kill switches, set restore.acceptLoss=true.");
+                return ExitCodes.ConditionFailed;
+            }
+        }
+
+        if (clusters is [] || clusters.Contains(end.Cluster.ToString()))
         {
             return ExitCodes.Ok;
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using k8s.Models;
+using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
 
 namespace Quicksilver.Operator;
@@ -12,6 +13,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 {
     private const string CurrentKey = "restore";
     private const string ClustersKey = "restoreClusters";
+    private const string NewestKey = "restoreNewest";
     private const string UnfollowedKey = "restoreUnfollowed";
     private const string Succeeded = "succeeded";
     private const string Cancelled = "was cancelled";
@@ -178,8 +180,23 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
             await state.WriteAsync([(ClustersKey, string.Join(' ', clusters))], cancellation);
         }
 
-        string[] command = [Program, "verify-backup", Backup, spec.Restore!.At, .. state[ClustersKey]?.Split(' ') ?? []];
+        var mayLose = spec.Restore!.IsCopy || spec.Restore.Options.Contains(RunningNodes.OptionName);
+        if (!mayLose && state[NewestKey] is null)
+        {
+            await state.WriteAsync([(NewestKey, (await look()).NewestNodes)], cancellation);
+        }
+
+        var newest = mayLose ? RestoreRules.NoNodes : state[NewestKey]!;
+        string[] command = [Program, "verify-backup", Backup, spec.Restore.At, newest, .. state[ClustersKey]?.Split(' ') ?? []];
         var job = await _jobs.RunAsync("verify", attempt.Id, null, command, cancellation);
+
+        // The hub takes writes while the Job runs. The changed command starts the Job again.
+        if (job.HasSucceeded && !mayLose && (await look()).NewestNodes is var latest && latest != newest)
+        {
+            await state.WriteAsync([(NewestKey, latest)], cancellation);
+            return "comparing the backup with the nodes again";
+        }
+
         return await AfterAsync(job, "verifying the backup", attempt, attempt with { Phase = Phase.Fetching }, cancellation);
     }
 
@@ -203,7 +220,9 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
             return $"waiting until the volume claim {claim.Name()} is deleted";
         }
 
-        string[] command = [Program, "fetch-backup", RestoreJobs.Volume, attempt.Id, Backup, "--timeout", "60", .. spec.Restore.Options];
+        // The first Job has compared the backup with the nodes, which this pod has no certificate to ask.
+        var options = spec.Restore.Options.Union([RunningNodes.OptionName]);
+        string[] command = [Program, "fetch-backup", RestoreJobs.Volume, attempt.Id, Backup, "--timeout", "60", .. options];
         var job = await _jobs.RunAsync("fetch", attempt.Id, claim, command, cancellation);
         var next = attempt with { Phase = Phase.Switching, Claim = claim.Uid() };
         return await AfterAsync(job, $"copying the backup to {claim.Name()}", attempt, next, cancellation);
@@ -270,7 +289,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         var awaitsRegions = outcome == Succeeded && spec.Restore?.IsCopy != true && !_start.IsHubElsewhere;
         var unfollowed = awaitsRegions ? name : state[UnfollowedKey];
         await state.WriteAsync(
-            [(CurrentKey, null), (ClustersKey, null), (OutcomeKey(name), outcome), (UnfollowedKey, unfollowed)], cancellation);
+            [(CurrentKey, null), (ClustersKey, null), (NewestKey, null), (OutcomeKey(name), outcome), (UnfollowedKey, unfollowed)], cancellation);
         log($"restore {name} {outcome}");
         foreach (var step in Enumerable.Range(0, MaxHubMembers).Select(ordinal => $"switch-{ordinal}").Append("fetch").Append("verify"))
         {

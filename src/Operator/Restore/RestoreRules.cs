@@ -7,7 +7,16 @@ namespace Quicksilver.Operator;
 /// <summary>Decides which backups the regions can follow, and whether they have followed a restore. It does no I/O.</summary>
 internal static class RestoreRules
 {
+    public const string NoNodes = "-";
+
     private const int MaxNames = 10;
+
+    /// <summary>The highest revision of each cluster and history, as one argument: <c>CLUSTER/HISTORY/REVISION</c>, with commas between them.</summary>
+    public static string NewestNodes(IEnumerable<NodeStatus> nodes) => string.Join(
+        ',',
+        nodes.Where(node => !node.Cluster.IsNone).GroupBy(node => (node.Cluster, node.Position.History))
+            .Select(same => $"{same.Key.Cluster}/{same.Key.History}/{same.Max(node => node.Position.Revision.Value)}")
+            .Order(StringComparer.Ordinal).DefaultIfEmpty(NoNodes));
 
     /// <summary>
     /// The IDs of the clusters whose data the regions have. A hub counts only if regions pull from it, because one that has lost all its

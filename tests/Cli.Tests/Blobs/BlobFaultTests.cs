@@ -168,9 +168,8 @@ public sealed class BlobFaultTests : IAsyncLifetime
         Assert.Equal(("changes", 0), await BackUpAsync("7d", "0s"));
         Assert.Equal(("state", 0), await BackUpAsync("0s", "30d"));
         Assert.Equal(("changes", 3), await BackUpAsync("7d", "0s"));
-        var restore = await node.QsAsync("restore", _storage.AzurePlace, _directory.Sub("data"));
-        Assert.Equal(0, restore.Code);
-        Assert.Matches("^qs: warning: the restored hub drops all writes after [^\n]*\n$", restore.Errors);
+        var restore = await node.QsAsync("restore", "--accept-loss", _storage.AzurePlace, _directory.Sub("data"));
+        Assert.Equal((0, ""), (restore.Code, restore.Errors));
 
         _storage.FaultOf = request => request.Method == "DELETE" ? Fault.Denied : Fault.None;
         var refused = await node.QsAsync("backup", _storage.AzurePlace, "--full", "--keep", "0s");

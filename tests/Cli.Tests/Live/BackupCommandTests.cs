@@ -25,7 +25,7 @@ public sealed class BackupCommandTests
         async Task ExpectAsync(string at, int code, string errors = "")
         {
             var verified = await Testing.QsRun.StartAsync("backup", "verify", backup, "--at", at);
-            var restored = await Testing.QsRun.StartAsync("restore", backup, directory.Sub("data"), "--at", at);
+            var restored = await Testing.QsRun.StartAsync("restore", "--accept-loss", backup, directory.Sub("data"), "--at", at);
             Assert.Equal((at, code, code), (at, verified.ExitCode, restored.ExitCode));
             Assert.Contains(errors, verified.Errors, StringComparison.Ordinal);
         }

@@ -46,6 +46,27 @@ public sealed class RestoreRulesTests(SharedCluster shared) : IClassFixture<Shar
     }
 
     [Fact]
+    public async Task A_backup_is_rejected_if_a_node_of_its_cluster_has_writes_that_it_lacks()
+    {
+        using var backup = new TempDirectory();
+        Assert.Equal(0, (await shared.Cluster.QsAsync("hub", "keyspace", "create", "ahead")).ExitCode);
+        var level = shared.Cluster["hub"].Status;
+        Assert.Equal(0, (await shared.Cluster.QsAsync("hub", "backup", backup.Path)).ExitCode);
+        var ahead = level with { Position = level.Position with { Revision = new(long.MaxValue) } };
+        var restored = level with { Position = level.Position with { History = level.Position.History.Restored(DateTimeOffset.UnixEpoch, 1) } };
+        (NodeStatus[] Nodes, bool IsRejected)[] cases =
+        [
+            ([], false), ([level], false), ([ahead with { Cluster = new(1, 1) }], false), ([level, ahead], true), ([level, restored], true),
+        ];
+        foreach (var (nodes, isRejected) in cases)
+        {
+            await using var errors = new StringWriter();
+            var code = await BackupCheck.RunAsync(backup.Path, "end", RestoreRules.NewestNodes(nodes), [], Stream.Null, errors, Stop);
+            Assert.Equal((isRejected, isRejected), (code != 0, errors.ToString().Contains("restore.acceptLoss", StringComparison.Ordinal)));
+        }
+    }
+
+    [Fact]
     public async Task A_backup_is_rejected_only_if_the_regions_have_the_data_of_another_cluster()
     {
         using var backup = new TempDirectory();
@@ -63,7 +84,7 @@ public sealed class RestoreRulesTests(SharedCluster shared) : IClassFixture<Shar
         {
             await using var errors = new StringWriter();
             var code = await BackupCheck.RunAsync(
-                backup.Path, "end", [.. RestoreRules.ClustersOfRegions(nodes)], Stream.Null, errors, Stop);
+                backup.Path, "end", RestoreRules.NoNodes, [.. RestoreRules.ClustersOfRegions(nodes)], Stream.Null, errors, Stop);
             Assert.Equal((isRejected, isRejected), (code != 0, errors.ToString().Contains("another cluster", StringComparison.Ordinal)));
         }
     }

@@ -44,7 +44,7 @@ public sealed class TrailFaultTests
         await AllLoggedAsync();
         Assert.Contains(TrailLine.In(await File.ReadAllTextAsync(nodes[lost].Log, Stop)), line => line is { Key: "k0", Live: false });
         await Task.WhenAll(nodes.Hubs.ToList().Select(LoseAsync));
-        await QsAsync("restore", cluster.Sub("backup"), nodes.DataOf("hub-0"));
+        await QsAsync("restore", "--accept-loss", cluster.Sub("backup"), nodes.DataOf("hub-0"));
         nodes.Hubs.ToList().ForEach(cluster.Start);
         await cluster.ReadyAsync(Stop);
         await WriteAsync();

@@ -61,7 +61,7 @@ public sealed class RenewalTests : IAsyncDisposable
         var early = (await _machines.RunAsync(Hub1, "qs invite --region eu")).Trim();
         await _machines.RunAsync(Hub1, $"qs backup {_safe.Sub("backup")}");
         await _machines.LoseAsync(Hub1, Hub2);
-        await _machines.RunAsync(Hub2, $"qs restore {_safe.Sub("backup")} node/hub-0");
+        await _machines.RunAsync(Hub2, $"qs restore {_safe.Sub("backup")} node/hub-0 --accept-loss");
         await _machines.RunAsync(Hub2, $"quicksilver init prod --address {Hub2} --authority-key {_safe.Sub("ca.key")}");
         await FollowAsync(Hub2, Eu0, Eu2);
         await Eventually.TrueAsync(

@@ -61,7 +61,7 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
         // Files are replaced, devices are not, and a closed pipe ends a command that would go on.
         Assert.Contains("grüße", await QsAsync("echo old > ü.jsonl && qs export first ü.jsonl && qs export first NUL && cat ü.jsonl"), StringComparison.Ordinal);
         await QsAsync("timeout 60 wine Cli/qs.exe watch first --progress | true");
-        await QsAsync("qs backup sicherung-ü && qs restore sicherung-ü zurück");
+        await QsAsync("qs backup sicherung-ü && qs restore sicherung-ü zurück --copy");
 
         // The second start adds a keyspace, which comes as a snapshot: in table files that RocksDB writes and ingests.
         Assert.Equal("first: of first", await ReplicaAsync("first"));

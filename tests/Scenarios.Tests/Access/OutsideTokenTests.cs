@@ -203,7 +203,7 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
             () => cluster.Live["eu"].Status.FailingLoops?.Any(loop => loop.Name == "issuer-keys") == true, "the issuer in the status",
             Stop);
 
-        var restore = await QsRun.StartAsync("restore", cluster.PathOf("backup"), cluster.PathOf("restored"), "--at", $"{before}");
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", cluster.PathOf("backup"), cluster.PathOf("restored"), "--at", $"{before}");
         Assert.Contains("trust/gone is removed", restore.Output);
         Assert.Contains("brings back trust/kept, which accepts tokens of: idp roles=kept", restore.Output);
         cluster.Live.Change("hub", settings => settings with { DataDirectory = cluster.PathOf("restored") });

@@ -211,7 +211,7 @@ public sealed class RevocationTests : IAsyncLifetime
     {
         async Task<string> BackUpAsync(params string[] options) =>
             JsonSerializer.Deserialize<JsonElement>(await QsAsync(["backup", PathOf("backup"), "--json", .. options])).GetProperty("revision").ToString();
-        Task<string> RestoreAsync(string data, string at, params string[] options) => QsAsync(["restore", PathOf("backup"), PathOf(data), "--at", at, .. options]);
+        Task<string> RestoreAsync(string data, string at, params string[] options) => QsAsync(["restore", "--accept-loss", PathOf("backup"), PathOf(data), "--at", at, .. options]);
         async Task StartOnAsync(string data)
         {
             await _cluster.StopAsync("hub");
@@ -241,7 +241,7 @@ public sealed class RevocationTests : IAsyncLifetime
         var last = Directory.GetFiles(PathOf("backup"), "changes-*").Max()!;
         var whole = await File.ReadAllBytesAsync(last, Stop);
         await File.WriteAllBytesAsync(last, whole[..200], Stop);
-        Assert.Contains("may be missing", (await QsAsync(0, "restore", PathOf("backup"), PathOf("partly"), "--at", beforeDamage)).Errors, StringComparison.Ordinal);
+        Assert.Contains("may be missing", (await QsAsync(0, "restore", "--accept-loss", PathOf("backup"), PathOf("partly"), "--at", beforeDamage)).Errors, StringComparison.Ordinal);
         await File.WriteAllBytesAsync(last, whole, Stop);
         await BackUpAsync("--full");
         File.Delete(last);
@@ -279,7 +279,7 @@ public sealed class RevocationTests : IAsyncLifetime
         Assert.DoesNotContain("credentials", await WarnAsync("copy", [.. earlier, "--copy"]), StringComparison.Ordinal);
 
         async Task<string> WarnAsync(string data, params string[] options) =>
-            (await QsAsync(0, ["restore", PathOf("backup"), PathOf(data), .. options])).Errors;
+            (await QsAsync(0, ["restore", "--accept-loss", PathOf("backup"), PathOf(data), .. options])).Errors;
     }
 
     /// <summary>Real time, in which clients also read their files when the test says so.</summary>

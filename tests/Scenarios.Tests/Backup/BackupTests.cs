@@ -47,7 +47,7 @@ public sealed class BackupTests : IDisposable
         await gone.PutAsync("k", "v", cancellation: Stop);
         await cluster.StopAsync("hub");
         cluster.Change("hub", settings => settings with { DataDirectory = _directory.Sub("new") });
-        var restore = await QsRun.StartAsync("restore", Backup, _directory.Sub("new"), "--at", at.ToString());
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("new"), "--at", at.ToString());
         Assert.Equal((0, ""), (restore.ExitCode, restore.Errors));
         await cluster.StartAsync("hub", Stop);
         foreach (var region in new[] { "eu", "us" })
@@ -81,7 +81,7 @@ public sealed class BackupTests : IDisposable
         Assert.Matches("restored-[0-9TZ]+/state-", (await cluster.QsAsync("hub", "backup", Backup, "--follow-restore")).Output);
         var last = await client.Keyspace("other").PutAsync("k", "v", cancellation: Stop);
         Assert.Matches("restored-[0-9TZ]+/changes-", (await cluster.QsAsync("hub", "backup", Backup, "--follow-restore")).Output);
-        restore = await QsRun.StartAsync("restore", Backup, _directory.Sub("again"));
+        restore = await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("again"));
         Assert.Contains($"prepared revision {last.Revision} ", restore.Output, StringComparison.Ordinal);
         Assert.Contains("since the last restore", restore.Errors, StringComparison.Ordinal);
 
@@ -107,7 +107,7 @@ public sealed class BackupTests : IDisposable
         }
 
         var start = TimeProvider.System.GetTimestamp();
-        await BackUpAsync(cluster, "us", "state-");
+        Assert.Contains("state-", (await cluster.QsAsync("us", "backup", Backup)).Output, StringComparison.Ordinal);
         Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("hub-0"))).ExitCode);
         await Task.WhenAll(cluster.Hubs.Select(hub => cluster.StartAsync(hub, Stop)));
         await using var again = cluster.Connect("eu", TimeSpan.FromSeconds(60));
@@ -217,14 +217,14 @@ public sealed class BackupTests : IDisposable
         var verified = await QsRun.StartAsync("backup", "verify", Backup);
         Assert.Equal(1, verified.ExitCode);
         Assert.Contains($"{Path.GetFileName(state)} cannot be used", verified.Errors, StringComparison.Ordinal);
-        var restore = await QsRun.StartAsync("restore", Backup, _directory.Sub("damaged"), "--at", at.ToString());
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("damaged"), "--at", at.ToString());
         Assert.Equal(1, restore.ExitCode);
         Assert.Contains("is damaged", restore.Errors, StringComparison.Ordinal);
 
         // Before the first state, after the end, and over data that is there.
         foreach (var (data, time) in new[] { ("none", "2020-01-01T00:00:00Z"), ("none", "999999"), ("new", "1") })
         {
-            Assert.Equal(1, (await QsRun.StartAsync("restore", Backup, _directory.Sub(data), "--at", time)).ExitCode);
+            Assert.Equal(1, (await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub(data), "--at", time)).ExitCode);
         }
 
         Assert.False(Directory.Exists(_directory.Sub("none")));

@@ -90,13 +90,13 @@ public sealed class BlobBackupTests : IDisposable
         foreach (var (revision, had) in new[] { (at, state), (later, laterState), await BackupTests.HashAsync(link) })
         {
             var data = _directory.Sub($"at-{revision}");
-            var restore = await QsAsync(server, "restore", server.Place, data, "--at", revision.ToString());
+            var restore = await QsAsync(server, "restore", "--accept-loss", server.Place, data, "--at", revision.ToString());
             Assert.Equal((0, ""), (restore.ExitCode, restore.Errors));
             Assert.Equal((revision, had), (revision, BackupTests.Started(cluster["hub"].Settings, data, revision)));
         }
 
         // By a time, for which whole files are not read.
-        Assert.Equal(0, (await QsAsync(server, "restore", server.Place, _directory.Sub("now"), "--at", "1s")).ExitCode);
+        Assert.Equal(0, (await QsAsync(server, "restore", "--accept-loss", server.Place, _directory.Sub("now"), "--at", "1s")).ExitCode);
 
         // What is not there is named, and what helps.
         var none = await QsAsync(server, "backup", "verify", server.Place.Replace("backups/prod", "others/prod", StringComparison.Ordinal));

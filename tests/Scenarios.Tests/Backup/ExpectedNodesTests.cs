@@ -119,7 +119,7 @@ public sealed class ExpectedNodesTests(LimitedCluster limited) : IClassFixture<L
         Cluster.Add(hub, like: "hub");
         var name = NodeId.Parse("hub");
         Cluster.Change(hub, settings => settings with { NodeId = name, HubMembers = [new(name, new(IPAddress.Loopback, Ports.Free()))] });
-        var run = await QsRun.StartAsync(["restore", limited.PathOf(backup), Cluster.SettingsOf(hub).DataDirectory, .. options]);
+        var run = await QsRun.StartAsync(["restore", "--accept-loss", limited.PathOf(backup), Cluster.SettingsOf(hub).DataDirectory, .. options]);
         Assert.True(run.ExitCode == 0, run.Errors);
         await Cluster.StartAsync(hub, Stop);
         await Eventually.TrueAsync(() => Cluster[hub].Status is { RaftRole: RaftRole.Leader, NotReady: null }, "a leader", Stop);

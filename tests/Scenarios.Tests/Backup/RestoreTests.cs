@@ -57,7 +57,7 @@ public sealed class RestoreTests : IDisposable
         var followed = consul.FollowAsync("price?raw", (await consul.GetAsync("price?raw")).Index, answer => answer.Body == "new");
 
         var (oldHub, us) = (cluster["hub"].Settings.DataDirectory, cluster["us"].Settings.DataDirectory);
-        Assert.Equal(0, (await QsRun.StartAsync("restore", _directory.Sub("backup"), _directory.Sub("new"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), _directory.Sub("new"))).ExitCode);
         await RestartAsync("eu", settings => settings with { MinFreeDiskBytes = long.MaxValue / 2 });
         await RestartAsync("hub", settings => settings with { DataDirectory = _directory.Sub("new") });
         var written = await SendAsync("hub", put: "new");

@@ -57,9 +57,9 @@ public sealed class RestoredLayoutTests : IDisposable
 
     private async Task<string> RestoreAsync(string data, params string[] options)
     {
-        var run = await QsRun.StartAsync(["restore", Backup, _directory.Sub(data), .. options]);
+        var run = await QsRun.StartAsync(["restore", "--accept-loss", Backup, _directory.Sub(data), .. options]);
         Assert.Equal(0, run.ExitCode);
-        Assert.Matches(options.Length == 0 ? "^qs: warning: the restored hub drops all writes after [^\n]*\n$" : "^$", run.Errors);
+        Assert.Equal("", run.Errors);
         return run.Output;
     }
 

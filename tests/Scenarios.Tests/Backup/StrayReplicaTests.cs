@@ -128,7 +128,7 @@ public sealed class StrayReplicaTests : IDisposable
         Assert.Null(steering.Pin(cluster.Gateway("eu"), TimeSpan.FromHours(1), "test"));
         steering.Pause(TimeSpan.FromHours(1), "test");
 
-        Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("new"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("new"))).ExitCode);
         await RestartAsync("hub", settings => settings with { DataDirectory = _directory.Sub("new") });
 
         await cluster.LevelAsync("eu", Stop);
@@ -189,7 +189,7 @@ public sealed class StrayReplicaTests : IDisposable
         await client.Catalog.CreateAsync("shop", cancellation: Stop);
         await cluster.LevelAsync("eu", Stop);
         Assert.Equal(0, (await cluster.QsAsync("eu", "backup", Backup)).ExitCode);
-        Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("new"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("new"))).ExitCode);
         await cluster.StopAsync("hub-2");
         await cluster.StopAsync("hub-1");
         await RestartAsync("hub-0", settings => settings with { DataDirectory = _directory.Sub("new") });
@@ -268,7 +268,7 @@ public sealed class StrayReplicaTests : IDisposable
 
     private async Task StartRestoredAsync(string hub, params string[] options)
     {
-        Assert.Equal(0, (await QsRun.StartAsync(["restore", Backup, _directory.Sub(hub), .. options])).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync(["restore", "--accept-loss", Backup, _directory.Sub(hub), .. options])).ExitCode);
         _cluster.Add(hub, like: _cluster.Hubs[0]);
         _cluster.Change(hub, settings => settings with
         {

@@ -17,7 +17,7 @@ public sealed class LimitedRestoreTests(LimitedCluster limited) : IClassFixture<
         var (cluster, old) = (limited.Cluster, limited.Cluster.SettingsOf("hub").DataDirectory);
         await limited.QsAsync("backup", limited.PathOf("taken"));
         await cluster.StopAsync("hub");
-        var restore = await QsRun.StartAsync("restore", limited.PathOf("taken"), limited.PathOf("restored"));
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", limited.PathOf("taken"), limited.PathOf("restored"));
         Assert.True(restore.ExitCode == 0, restore.Errors);
         cluster.Change("hub", settings => settings with { DataDirectory = limited.PathOf("restored") });
         await cluster.StartAsync("hub", Stop);

@@ -126,7 +126,7 @@ public sealed class RegistryTests(LimitedCluster limited) : IClassFixture<Limite
     {
         await _hub.JoinAsync(1, await _hub.InviteAsync("r"), "127.228.4.1");
         await limited.QsAsync("backup", limited.PathOf("backup"));
-        Assert.Equal(0, (await QsRun.StartAsync("restore", limited.PathOf("backup"), limited.PathOf("restored"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", limited.PathOf("backup"), limited.PathOf("restored"))).ExitCode);
         await limited.Cluster.StopAsync("hub");
         limited.Cluster.Change("hub", settings => settings with { DataDirectory = limited.PathOf("restored") });
         await limited.Cluster.StartAsync("hub", Stop);

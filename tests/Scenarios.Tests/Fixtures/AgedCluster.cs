@@ -88,7 +88,7 @@ public sealed class AgedCluster : IAsyncLifetime
             Cluster.Change(hub, settings => settings with { DataDirectory = _directory.Sub(hub) });
         }
 
-        var restore = await QsRun.StartAsync("restore", _directory.Sub("backup"), _directory.Sub("hub-0"));
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), _directory.Sub("hub-0"));
         Assert.True(restore.ExitCode == 0, restore.Errors);
         await Cluster.StartAsync("hub-0", stop);
     }

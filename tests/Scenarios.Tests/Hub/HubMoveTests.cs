@@ -27,7 +27,7 @@ public sealed class HubMoveTests : IDisposable
         foreach (var hub in cluster.Hubs)
         {
             Assert.Equal("kept", (await RunAsync(cluster, hub, "get", "flags", "a")).TrimEnd());
-            await RunAsync(cluster, hub, "backup", _directory.Sub(hub));
+            Assert.Equal(Cli.ExitCodes.Differs, (await cluster.QsAsync(hub, "backup", _directory.Sub(hub))).ExitCode);
             Assert.Contains("If this is a copy of a hub that still runs, stop it", cluster[hub].NotReady, StringComparison.Ordinal);
             Assert.Contains($"run 'qs hub move --gateway {cluster.Gateway(hub)}'", cluster[hub].NotReady, StringComparison.Ordinal);
         }

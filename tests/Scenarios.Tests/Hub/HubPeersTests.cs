@@ -31,7 +31,7 @@ public sealed class HubPeersTests : IDisposable
         await client.Keyspace("flags").GetAsync("k", cancellation: Stop);
         Assert.Equal(0, (await cluster.QsAsync(cluster.Hubs[0], "backup", _directory.Sub("backup"))).ExitCode);
         await client.Keyspace("flags").PutAsync("k", "dropped", cancellation: Stop);
-        Assert.Equal(0, (await QsRun.StartAsync("restore", _directory.Sub("backup"), _directory.Sub("restored"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), _directory.Sub("restored"))).ExitCode);
         return cluster;
     }
 

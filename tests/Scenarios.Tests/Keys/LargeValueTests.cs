@@ -317,7 +317,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         {
             DataDirectory = _directory.Sub("restored"), Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), HubMembers = [new(NodeId.Parse("hub"), new(IPAddress.Loopback, Ports.Free()))],
         };
-        Assert.Equal(0, (await QsRun.StartAsync("restore", _directory.Sub("backup"), restored.DataDirectory)).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), restored.DataDirectory)).ExitCode);
         await using var hub = await NodeHost.StartAsync(restored, TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), Stop);
         Same((await QsRun.StartAsync("get", copy, "k", "--gateway", restored.GatewayText, "--timeout", "60")).OutputBytes);
 

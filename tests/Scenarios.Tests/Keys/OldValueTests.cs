@@ -98,7 +98,7 @@ public sealed class OldValueTests(AgedCluster aged)
         link.Start();
         var (at, state) = await BackupTests.HashAsync(link, "hub-1");
         Assert.Equal(0, (await Cluster.QsAsync("hub-1", "backup", directory.Sub("backup"))).ExitCode);
-        Assert.Equal(0, (await QsRun.StartAsync("restore", directory.Sub("backup"), directory.Sub("restored"), "--at", $"{at}")).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", directory.Sub("backup"), directory.Sub("restored"), "--at", $"{at}")).ExitCode);
         Assert.Equal(state, BackupTests.Started(Cluster["hub-1"].Settings, directory.Sub("restored"), at));
     }
 

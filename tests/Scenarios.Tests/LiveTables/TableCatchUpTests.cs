@@ -74,7 +74,7 @@ public sealed class TableCatchUpTests(SharedCluster shared)
         await using var staged = await OpenAsync(writer, "staged");
         var lost = staged.WaitForAsync((await writer.Keyspace("staged.next").PutAsync("a/k", "1")).Revision, Stop).AsTask();
         await cluster.StopAsync("hub");
-        Assert.Equal(0, (await QsRun.StartAsync("restore", directory.Sub("backup"), directory.Sub("restored"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", directory.Sub("backup"), directory.Sub("restored"))).ExitCode);
         cluster.Change("hub", settings => settings with { DataDirectory = directory.Sub("restored") });
         await cluster.StartAsync("hub", Stop);
 

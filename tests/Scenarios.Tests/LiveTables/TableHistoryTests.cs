@@ -72,7 +72,7 @@ public sealed class TableHistoryTests
             await cluster.RunAsync($"backup {directory.Sub("backup")}");
             await WriteAsync(keys, random);
             await cluster.StopAsync("hub");
-            Assert.Equal(0, (await QsRun.StartAsync("restore", directory.Sub("backup"), directory.Sub("restored"))).ExitCode);
+            Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", directory.Sub("backup"), directory.Sub("restored"))).ExitCode);
             cluster.Change("hub", settings => settings with { DataDirectory = directory.Sub("restored") });
             await cluster.StartAsync("hub", Stop);
             await RecordAsync(keys);

@@ -40,7 +40,7 @@ public sealed class PlannedEventTests
         await cluster.QsAsync(cluster.Hubs[0], "keyspace", "create", "flags");
         Assert.Equal(0, (await cluster.QsAsync(cluster.Hubs[0], "backup", directory.Sub("backup"))).ExitCode);
         await Task.WhenAll(cluster.Hubs.Select(cluster.StopAsync));
-        Assert.Equal(0, (await QsRun.StartAsync("restore", directory.Sub("backup"), directory.Sub("data"))).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", directory.Sub("backup"), directory.Sub("data"))).ExitCode);
 
         cluster.Change(cluster.Hubs[0], settings => settings with { DataDirectory = directory.Sub("data") });
         await cluster.StartAsync(cluster.Hubs[0], Stop);

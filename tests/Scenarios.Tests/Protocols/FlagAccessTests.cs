@@ -160,7 +160,7 @@ public sealed class FlagAccessTests : IDisposable
         var hub = cluster.Hubs[0];
         await cluster.StopAsync(hub);
         cluster.Change(hub, settings => settings with { DataDirectory = _directory.Sub("restored") });
-        var restore = await QsRun.StartAsync("restore", _directory.Sub("backup"), _directory.Sub("restored"));
+        var restore = await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), _directory.Sub("restored"));
         Assert.True(restore.ExitCode == 0, restore.Errors);
         await cluster.StartAsync(hub, Stop);
         Assert.Equal(before, await QsAsync(cluster, "put", "flags", "sale", "off"));

@@ -64,7 +64,7 @@ public sealed class ReplacedDataContractTests(ReaderCluster cluster) : IClassFix
         await AllServeAsync("lost");
 
         await Live.StopAsync("hub");
-        Assert.Equal(0, (await QsRun.StartAsync("restore", $"{directory}-backup", $"{directory}-restored")).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", $"{directory}-backup", $"{directory}-restored")).ExitCode);
         Live.Change("hub", settings => settings with { DataDirectory = $"{directory}-restored" });
         await Live.StartAsync("hub", Stop);
 

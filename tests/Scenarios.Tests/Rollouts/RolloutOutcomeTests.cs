@@ -131,7 +131,7 @@ public sealed class RolloutOutcomeTests(RolloutOutcomeTests.Hub hub) : IClassFix
         await QsAsync($"backup {backup}");
 
         await hub.Cluster.StopAsync("hub");
-        var run = await QsRun.StartAsync("restore", backup, data, "--at", $"{pushed - 1}");
+        var run = await QsRun.StartAsync("restore", "--accept-loss", backup, data, "--at", $"{pushed - 1}");
         Assert.True(run.ExitCode == 0, run.Errors);
         hub.Cluster.Change("hub", settings => settings with { DataDirectory = data });
         await hub.Cluster.StartAsync("hub", Stop);

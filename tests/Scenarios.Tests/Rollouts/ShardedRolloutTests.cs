@@ -38,7 +38,7 @@ public sealed class ShardedRolloutTests
         await ExpectAsync("second", "second", "first");
 
         await cluster.StopAsync("hub");
-        var run = await QsRun.StartAsync("restore", backup, restored);
+        var run = await QsRun.StartAsync("restore", "--accept-loss", backup, restored);
         Assert.True(run.ExitCode == 0, run.Errors);
         cluster.Change("hub", settings => settings with { DataDirectory = restored });
         await cluster.StartAsync("hub", Stop);

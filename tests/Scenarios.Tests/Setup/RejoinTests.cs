@@ -96,7 +96,7 @@ public sealed class RejoinTests
 
     private static async Task RestoreAsync(SetupMachine from, SetupMachine to)
     {
-        var run = await QsRun.StartAsync(["restore", from.PathOf("backup"), to.PathOf("hub-0")]);
+        var run = await QsRun.StartAsync(["restore", "--accept-loss", from.PathOf("backup"), to.PathOf("hub-0")]);
         Assert.True(run.ExitCode == 0, run.Errors);
     }
 }

@@ -239,7 +239,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
         await AssertReadsAsync(keyspace, Keys[30..]);
 
         sharded.CutOff();
-        Assert.Equal(0, (await QsRun.StartAsync("restore", backup, restored)).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", backup, restored)).ExitCode);
         await sharded.RestartAsync("hub", settings => settings with { DataDirectory = restored });
         Assert.Equal(lost, await sharded.WriteAsync("s-restore", Keys[..30], "anew"));
         await sharded.HealAsync();

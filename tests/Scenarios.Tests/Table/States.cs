@@ -213,7 +213,7 @@ internal sealed class States(TableCluster cluster)
         await overwrite();
         await cluster.SettleAsync();
         await Task.WhenAll(Live.Hubs.Select(Live.StopAsync));
-        var run = await QsRun.StartAsync("restore", backup, restored);
+        var run = await QsRun.StartAsync("restore", "--accept-loss", backup, restored);
         Assert.True(run.ExitCode == 0, run.Errors);
         Live.Change(hub, settings => settings with { DataDirectory = restored, HubMembers = [settings.HubMembers[0]] });
         await Live.StartAsync(hub, Stop);

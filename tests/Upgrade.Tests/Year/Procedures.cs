@@ -240,7 +240,7 @@ internal sealed class Procedures(Site site, Application application, Programs to
             site.Move(first, old with { Ip = site.NewPlace().Ip });
         }
 
-        await first.RunAsync($"qs restore {backup} node/hub-0");
+        await first.RunAsync($"qs restore {backup} node/hub-0 --accept-loss");
         application.KeepOnly(saved);
         await first.SetUpAsync($"quicksilver init prod --address ADDRESS --authority-key {site.PathOf("ca.key")}");
         if (!isKnownPlace)

@@ -50,7 +50,7 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
     {
         var first = run.Cluster.Hubs[0];
         first.LoseDisk();
-        (await run.Cluster.QsAsync([], ["restore", _backup!, first.Data], run.Stop)).Success();
+        (await run.Cluster.QsAsync([], ["restore", "--accept-loss", _backup!, first.Data], run.Stop)).Success();
         first.Service.Start();
         run.Journal.Say($"restored on {first}");
     }

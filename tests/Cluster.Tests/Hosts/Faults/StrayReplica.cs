@@ -45,7 +45,7 @@ internal sealed class StrayReplica : IFault
     private static async Task FollowTestRestoreAsync(HostRun run, Host stray, string backup)
     {
         var (cluster, host, data) = (run.Cluster, run.Cluster.Hubs[^1], $"{backup}.restored");
-        (await cluster.QsAsync([], ["restore", backup, data], run.Stop)).Success();
+        (await cluster.QsAsync([], ["restore", "--accept-loss", backup, data], run.Stop)).Success();
         await Task.WhenAll(host.Service.StopAsync(), stray.Service.StopAsync());
         var (ofHost, ofStray) = (host.Settings.ToList(), stray.Settings.ToList());
         host.Settings.Remove(HostCluster.StoreSetting);
