@@ -79,10 +79,8 @@ nodes:
   minReadySeconds: 30
 
 tls:
-  # True gives regions and applications only the rights of their principals, and lets other clusters join: the hub members get the
-  # authority, and their Services open port 8080. To switch back, set false, and run 'qs access certificates all'.
-  # The operator gives the dashboard's principal the rights that its options need, and removes none.
-  limited: false
+  # True lets other clusters join with credentials: the hub members get the key of the authority, and their Services open port 8080.
+  hubSigns: false
   # For a release of one region without a hub: a Secret with the credentials of the principal region.NAME, in place of an authority.
   # Its upstreams must be the hub members.
   credentialsSecret: ""
@@ -99,14 +97,15 @@ tls:
   days: 90
   # More names by which HTTP clients reach the nodes.
   hosts: []
-  # Each gets a certificate in the Secret PREFIX-NAME-certificate, with all rights unless they are limited. "admin" always exists.
+  # Each gets a certificate in the Secret PREFIX-NAME-certificate, with the rights that 'qs access add NAME' gives it.
+  # "admin" always exists, and has all rights.
   # Mount the Secret with defaultMode: 0440 and an fsGroup.
   applications: []
 
 backup:
   # Runs the CronJob. It reads the hub members of this release; without a hub, the first region by name that has all keyspaces and
-  # no shards. A restore does not need it.
-  enabled: false
+  # no shards. A restore does not need it. Off by default. Once it is on, Helm turns it off only for an explicit false.
+  enabled: null
   # s3://BUCKET/PREFIX, the URL of an Azure container, or a directory below /backup. Each release needs its own.
   url: ""
   # A Secret whose keys become environment variables: the credentials, and BACKUP if the URL is secret.
@@ -151,7 +150,8 @@ dashboard:
   clientSecret: ""
   # A Secret with the key "users". By default one with the user "admin" is generated.
   usersSecret: ""
-  # Such as [--write]. Without that option the dashboard only reads.
+  # Such as [--write]. Without that option the dashboard only reads. The operator gives the dashboard's principal the rights that
+  # these options need, and removes none.
   options: []
   # More names by which browsers reach it.
   hosts: []

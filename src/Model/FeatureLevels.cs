@@ -107,6 +107,9 @@ internal static class FeatureLevels
     /// <summary>Apply stops the writers of a staged keyspace while an order waits that discards only listed keys.</summary>
     public const int ListedDiscards = 9;
 
+    /// <summary>A hub can be formed with limited certificates, and no deletion gives certificates all rights.</summary>
+    public const int LimitedByDefault = 10;
+
     /// <summary>The highest level that this build can apply.</summary>
-    public const int Supported = 9;
+    public const int Supported = 10;
 }

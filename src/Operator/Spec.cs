@@ -147,8 +147,8 @@ internal sealed record TlsSpec(string AuthoritySecret, string AuthoritiesConfigM
     /// <summary>Has the credentials of the release's one region. If it is set, the hub signs, and the authority is not read.</summary>
     public string? CredentialsSecret { get; init; }
 
-    /// <summary>True if the operator limits the certificates, and gives the hub members the authority.</summary>
-    public bool Limited { get; init; }
+    /// <summary>True if the hub members get the authority, so that they can sign for other clusters.</summary>
+    public bool HubSigns { get; init; }
 
     public string? Cluster { get; init; }
 

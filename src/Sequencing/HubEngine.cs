@@ -71,6 +71,9 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     /// </summary>
     public bool HasCaughtUp => Raft.HasCaughtUp;
 
+    /// <summary>False for a member that accepts callers without a certificate, whom limited certificates would lock out.</summary>
+    internal bool RequiresTls => _raft.Transport is { AllowsPlain: false };
+
     /// <summary>True while this member copies the state of another, and takes no part in Raft.</summary>
     internal bool IsCopying => _driver?.State == LifecycleState.Copying;
 
@@ -195,7 +198,17 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     private ReadOnlyMemory<byte>[] FirstCommands(int firstLevel)
     {
         var form = new ByteWriter();
-        CommandWriter.WriteFormCluster(form, new(LogTime.None, _random(), _random()), new(_random(), _random()), new(_random(), _random()));
+        var id = new OperationId(LogTime.None, _random(), _random());
+        var (cluster, history) = (new ClusterUuid(_random(), _random()), new HistoryId(_random(), _random()));
+        if (RequiresTls && firstLevel >= FeatureLevels.LimitedByDefault)
+        {
+            CommandWriter.WriteFormLimitedCluster(form, id, cluster, history);
+        }
+        else
+        {
+            CommandWriter.WriteFormCluster(form, id, cluster, history);
+        }
+
         var commands = new List<ReadOnlyMemory<byte>> { form.WrittenMemory };
         for (var level = EntryApplier.FirstFeatureLevel + 1; level <= firstLevel; level++)
         {

@@ -15,7 +15,7 @@ public sealed class ChartRenderingTests
 {
     private const string Everything = "regions.ap.owners=3,regions.ap.edges=2,regions.ap.edge.storage=4Gi,dashboard.enabled=true,"
         + "backup.enabled=true,backup.url=s3://b/p,restore.name=first,restore.at=5,hub.external.domain=example.com,tls.applications={shop},"
-        + "workloadIdentity=true,dashboard.clientSecret=company,tls.limited=true,dashboard.options={--write-guards,--write-access}";
+        + "workloadIdentity=true,dashboard.clientSecret=company,tls.hubSigns=true,dashboard.options={--write-guards,--write-access}";
 
     /// <summary>A release that has only the credentials of its region.</summary>
     private const string Joined = "hub.enabled=false,tls.credentialsSecret=us,regions.local.enabled=false,regions.us.upstreams={h:30000}";
@@ -137,19 +137,22 @@ public sealed class ChartRenderingTests
     }
 
     [Theory]
-    [InlineData("tls.limited=false", true)]
-    [InlineData("tls.limited=null", true)]
-    [InlineData(Spread, true)]
-    [InlineData("tls.limited=true", false)]
-    [InlineData(Joined, false)]
-    public async Task Helm_warns_while_certificates_are_not_limited(string values, bool warns)
+    [InlineData("hub.members=3", false)]
+    [InlineData("tls.limited=null", false)]
+    [InlineData("tls.limited=false", false)]
+    [InlineData("tls.hubSigns=true", true)]
+    public async Task Only_a_hub_that_signs_gets_the_authority_and_opens_its_http_port(string values, bool signs)
     {
-        var (code, text) = await HelmAsync("install", "a", Chart, "--dry-run=client", "--set", $"image.repository=r,{values}");
-        Assert.True(code == 0, text);
-        Assert.Equal(warns, text.Contains("WARNING: This release does not limit certificates", StringComparison.Ordinal));
+        var objects = await RenderAsync($"hub.external.domain=example.com,{values}");
+        var variables = objects.OfType<V1StatefulSet>().Single(set => set.Name() == "a-hub").Spec.Template.Spec.Containers[0].Env;
+        var ports = objects.OfType<V1Service>().Single(service => service.Name() == "a-hub-0").Spec.Ports;
+        Assert.Equal(signs, SpecOf(objects).Tls!.HubSigns);
+        Assert.Equal(signs, variables.Any(variable => variable.Name == "Quicksilver__Security__Authority"));
+        Assert.Equal(signs, ports.Any(port => port.Port == 8080));
     }
 
     [Theory]
+    [InlineData("hub.members=3", true)]
     [InlineData("backup.enabled=false", true)]
     [InlineData("backup.enabled=true,backup.url=s3://bucket/a", false)]
     [InlineData(Joined, false)]
@@ -225,6 +228,7 @@ public sealed class ChartRenderingTests
     [InlineData($"{Joined},hub.enabled=true", "needs the authority")]
     [InlineData($"{Joined},regions.local.enabled=true", "is for one region")]
     [InlineData($"{Joined},dashboard.enabled=true", "in the hub's release")]
+    [InlineData("tls.limited=true", "set tls.hubSigns=true")]
     [InlineData("hub.growTo=1Gi", "Volumes cannot shrink")]
     [InlineData("tls.alsoTrust=ca.pem", "use --set-file")]
     [InlineData("image.repository=", "Set image.repository")]

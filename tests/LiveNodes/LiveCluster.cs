@@ -29,6 +29,8 @@ public sealed class LiveCluster : IAsyncDisposable
     private readonly Dictionary<string, TcpProxy> _proxies = [];
 
     private readonly ILoggerProvider? _log;
+    private readonly Lock _gate = new();
+    private Task? _modeChosen;
 
     private LiveCluster(int hubs, bool proxied, Func<NodeSettings, NodeSettings>? change, ILoggerProvider? log)
     {
@@ -89,6 +91,12 @@ public sealed class LiveCluster : IAsyncDisposable
 
     /// <summary>Of the nodes that start from now on.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
+
+    /// <summary>
+    /// True for a test of the rights that a new secured hub starts with. Other tests give their certificates no principals, so the
+    /// cluster chooses the mode <c>all</c> when its hub is formed.
+    /// </summary>
+    public bool StaysLimited { get; set; }
 
     /// <summary>The categories of which nodes that start later also log information.</summary>
     public List<string> Verbose { get; } = [];
@@ -160,7 +168,40 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public async Task StartAsync(string node, CancellationToken stop)
     {
-        _running[node] = await NodeHost.StartAsync(_settings[node], Time, Log, stop);
+        var settings = _settings[node];
+        var isNew = !Directory.Exists(settings.DataDirectory);
+        _running[node] = await NodeHost.StartAsync(settings, Time, Log, stop);
+        if (settings.Role != NodeRole.Hub)
+        {
+            return;
+        }
+
+        // Only the first start of the hub forms it.
+        lock (_gate)
+        {
+            _modeChosen ??= isNew && !StaysLimited && settings is { Certificate: not null, AllowsPlain: false }
+                ? ChooseAllRightsAsync(_running[node], stop)
+                : Task.CompletedTask;
+        }
+
+        await _modeChosen;
+    }
+
+    /// <summary>Also removes the principal of the regions, so that a test finds only the principals that it has added.</summary>
+    private static async Task ChooseAllRightsAsync(NodeHost host, CancellationToken stop)
+    {
+        var hub = host.Settings;
+        await Eventually.TrueAsync(() => !host.Status.Cluster.IsNone, "a formed hub", stop);
+        await using var client = new QuicksilverClient(
+            new()
+            {
+                Gateways = { hub.OwnGateway }, Certificate = hub.Certificate!.Certificate, Deadline = Eventually.Deadline,
+                FollowLeader = false, ReportState = false,
+            },
+            TimeProvider.System, NullLoggerFactory.Instance);
+        Mutation[] changes =
+            [Mutation.Put(CertificateRow.Key, "all"u8.ToArray()), Mutation.Delete(AccessRows.PrincipalPrefix + CertificateRow.Regions)];
+        await client.Keyspace(AccessRows.Keyspace.Value).CommitAsync([], changes, cancellation: stop);
     }
 
     private void Log(ILoggingBuilder logging)

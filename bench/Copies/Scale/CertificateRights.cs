@@ -53,7 +53,7 @@ internal static class CertificateRights
         await cluster.StartAsync(Region);
         await cluster.QsAsync(["keyspace", "create", Keyspace]);
         await cluster.QsAsync(["access", "add", "shop", "--read", Keyspace, "--write", Keyspace]);
-        await (isLimited ? cluster.QsAsync(["access", "certificates", "limited"]) : Task.CompletedTask);
+        await cluster.QsAsync(["access", "certificates", isLimited ? "limited" : "all"]);
         CertificateAuthority.Open(cluster.Nodes.Certificates, TimeProvider.System).IssueApplication("shop", TimeSpan.FromDays(1)).Dispose();
         var client = new QuicksilverClient(
             new() { Gateways = { cluster.Nodes[Region].Gateway }, Certificate = Path.Combine(cluster.Nodes.Certificates, "shop.pem") },

@@ -3,7 +3,6 @@
 hub:
   # Of three members, one of two machines would have the majority, and its loss would stop writes as well.
   members: 1
-tls: { limited: true }
 nodes:
   resources:
     requests: { cpu: 100m, memory: 1Gi }

@@ -41,7 +41,7 @@ tls:
   authoritySecret: {{ include "quicksilver.authoritySecret" . | quote }}
   generate: {{ not (or $tls.authoritySecret $tls.certManager) }}
   credentialsSecret: {{ $tls.credentialsSecret | default nil | toJson }}
-  limited: {{ $tls.limited | default false }}
+  hubSigns: {{ $tls.hubSigns | default false }}
   authoritiesConfigMap: {{ $prefix }}authorities
   cluster: {{ $tls.cluster | default nil | toJson }}
   defaultCluster: {{ .Release.Name | quote }}

@@ -21,6 +21,10 @@
 {{- if and $tls.certManager (not $tls.certManager.issuerRef) }}
   {{- fail "tls.certManager needs an issuerRef, such as { kind: ClusterIssuer, name: company }." }}
 {{- end }}
+{{- if $tls.limited }}
+  {{- $advice := "If other clusters or machines get their certificates from this hub, set tls.hubSigns=true." }}
+  {{- fail (printf "Remove tls.limited (--set tls.limited=null): the hub stores whether certificates are limited. %s" $advice) }}
+{{- end }}
 {{- if contains "PRIVATE KEY" $tls.alsoTrust }}
   {{- fail "tls.alsoTrust has a private key, which Helm would store. Give it only certificates, such as ca.pem." }}
 {{- end }}
@@ -142,6 +146,10 @@
   {{- if and $isOurs (not (has .metadata.name (list $name (print $name "-owner")))) }}
     {{- fail (printf "hub.name and namePrefix cannot change: %s would be replaced by empty nodes. Set them as they were." .metadata.name) }}
   {{- end }}
+{{- end }}
+{{- if and (kindIs "invalid" .Values.backup.enabled) (lookup "batch/v1" "CronJob" .Release.Namespace (print $prefix "backup")) }}
+  {{- $advice := "Pass your values with -f, or add --reset-then-reuse-values. To end the backups, add --set backup.enabled=false" }}
+  {{- fail (printf "This release makes backups, and these values lack backup.enabled. %s" $advice) }}
 {{- end }}
 {{- $hubSecret := print (include "quicksilver.hub" .) "-certificates" }}
 {{- if and .Values.restore.copy .Values.restore.name (lookup "v1" "Secret" .Release.Namespace $hubSecret) }}

@@ -12,7 +12,7 @@
   {{- $_ := set $settings "Discovery:TokenFile" "/var/run/discovery/token" }}
   {{- $_ := set $settings "Discovery:Authorities" "/var/run/discovery/ca.crt" }}
 {{- end }}
-{{- if and $isHub $.Values.tls.limited }}{{ $_ := set $settings "Security:Authority" "/etc/quicksilver/authority" }}{{ end }}
+{{- if and $isHub $.Values.tls.hubSigns }}{{ $_ := set $settings "Security:Authority" "/etc/quicksilver/authority" }}{{ end }}
 {{- if and $isHub $.Values.hub.external.domain }}
   {{- $_ := set $settings "AdvertisedGateway" (printf "$(POD_NAME).%s:30000" $.Values.hub.external.domain) }}
 {{- end }}

@@ -82,7 +82,7 @@ spec:
   selector: { statefulset.kubernetes.io/pod-name: {{ $name }} }
   ports:
     - { name: gateway, port: 30000, appProtocol: tcp }
-    {{- if $.Values.tls.limited }}
+    {{- if $.Values.tls.hubSigns }}
     # For the operators of other clusters, which have the hub sign their certificates.
     - { name: http, port: 8080, appProtocol: tcp }
     {{- end }}

@@ -64,7 +64,7 @@ internal static class CertificateCommands
         var application = new Argument<string>("name") { Description = "Name of the application, for example checkout" };
         certificates.Subcommands.Add(add(
             new Verb(
-                "application", Needs.Local, "Makes the certificate of an application or person. It has all rights, unless qs access certificates limits them",
+                "application", Needs.Local, "Makes the certificate of an application or person. It has the rights of the principal with its name; admin has all rights",
                 "qs certificates application checkout") { application, hosts, days, directory },
             (parsed, run) =>
             {

@@ -20,7 +20,7 @@ internal static class CertificateModeCommand
         word.AcceptOnlyFromAmong([.. Enum.GetValues<CertificateMode>().Select(CertificateRow.WordOf)]);
         var verb = new Verb(
             "certificates", Needs.ChangeAccess, "Shows or sets which rights the certificates of regions and applications have",
-            "qs access certificates log", "qs access certificates limited") { word };
+            "qs access certificates log", "qs access certificates limited", "qs access certificates all") { word };
         return add(verb, async (parsed, run) =>
         {
             var rows = run.Client.Keyspace(AccessRows.Keyspace.Value);
@@ -29,34 +29,6 @@ internal static class CertificateModeCommand
             var before = CertificateRow.Read(row?.Text) ?? CertificateMode.All;
             return CertificateRow.Read(parsed.GetValue(word)) is { } mode ? await SetAsync(run, rows, before, mode) : Show(run, before);
         });
-    }
-
-    /// <summary>Tells a person that a secured cluster has not switched. Scripts get the output that they have always had.</summary>
-    public static async Task WarnOfAllRightsAsync(Invocation run, Inspection inspection)
-    {
-        if (!run.Around.ErrorsAreSeen || inspection.IsDegraded || ProblemOf(inspection) is not null)
-        {
-            return;
-        }
-
-        try
-        {
-            var row = await run.Client.Keyspace(AccessRows.Keyspace.Value).GetAsync(CertificateRow.Key, cancellation: run.Cancellation);
-            if (CertificateRow.Read(row?.Text) == CertificateMode.Limited)
-            {
-                return;
-            }
-        }
-        catch (QuicksilverException e)
-        {
-            // The keyspace also seems to be missing to a caller that may not read it.
-            if (e.Code != QuicksilverErrorCode.KeyspaceNotFound || NameOf(run) is not { HasAllRights: true })
-            {
-                return;
-            }
-        }
-
-        run.Warn("every certificate has all rights. To limit them, see 'qs access certificates --help'.");
     }
 
     private static int Show(Invocation run, CertificateMode mode)

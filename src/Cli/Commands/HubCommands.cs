@@ -187,7 +187,6 @@ internal static class HubCommands
                 run.WriteLine("the hub is upgraded");
             }
 
-            await GuardNotices.WarnOfOldJobsAsync(run);
             return ExitCodes.Ok;
         });
 

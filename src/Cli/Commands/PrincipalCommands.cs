@@ -78,8 +78,8 @@ internal static class PrincipalCommands
     {
         using var credentials = run.OpenTokens()
             ?? throw new ArgumentException(
-                "This needs --credentials or a token. A certificate has all rights, unless the cluster limits certificates. "
-                + "It then has the rights of its principal, which an administrator can see with 'qs access list'.");
+                "This needs --credentials or a token. A limited certificate has the rights of its principal, "
+                + "which an administrator can see with 'qs access list'.");
         var answers = await Task.WhenAll(
             run.Gateways.Select(gateway => AskAsync(run, credentials, new($"{credentials.Scheme}://{gateway}{path}"))));
         foreach (var (gateway, (_, problem)) in run.Gateways.Zip(answers))

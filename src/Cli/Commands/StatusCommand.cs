@@ -64,7 +64,6 @@ internal static class StatusCommand
             await run.Errors.WriteLineAsync("qs: The cluster is degraded: a write may not reach every node.");
         }
 
-        await CertificateModeCommand.WarnOfAllRightsAsync(run, inspection);
         return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
     }
 

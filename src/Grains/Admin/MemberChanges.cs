@@ -11,6 +11,11 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
 
+    private const string NeedsMode = "Every certificate of this cluster has all rights. Choose their mode, and then repeat this command. "
+        + "\"Limit the certificates\" in docs/security.md shows how to find the rights that applications need.\n"
+        + "To give each certificate only the rights of its principal, run: qs access certificates limited\n"
+        + "To let every certificate keep all rights, run: qs access certificates all";
+
     private static readonly HubChangeAnswer NotLeading = new(HubAnswerStatus.Unavailable, "this node is not the leader");
 
     /// <summary>Members as they go over the wire.</summary>
@@ -96,7 +101,32 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
             }
         }
 
-        for (var level = node.Store.Progress.FeatureLevel; level < EntryApplier.SupportedFeatureLevel; level++)
+        // A new leader may not have applied the choice yet.
+        if (await hub.Sequencer!.ReadBarrierAsync(cancellation) is null)
+        {
+            return NotLeading;
+        }
+
+        if (!hub.RequiresTls || new AccessGate(node).ForCertificates().StoredMode is CertificateMode.All or CertificateMode.Limited)
+        {
+            return await RaiseAsync(EntryApplier.SupportedFeatureLevel, cancellation);
+        }
+
+        if (node.Store.Progress.FeatureLevel >= FeatureLevels.CertificateModes)
+        {
+            return Answer(NeedsMode);
+        }
+
+        // Below this level, the hub could not store the choice.
+        var raised = await RaiseAsync(FeatureLevels.CertificateModes, cancellation);
+        return raised.Status == HubAnswerStatus.Ok
+            ? Answer($"The feature level was raised only to {FeatureLevels.CertificateModes}. {NeedsMode}")
+            : raised;
+    }
+
+    private async Task<HubChangeAnswer> RaiseAsync(int target, CancellationToken cancellation)
+    {
+        for (var level = node.Store.Progress.FeatureLevel; level < target; level++)
         {
             var command = new ByteWriter();
             CommandWriter.WriteRaiseFeatureLevel(command, default, level + 1);

@@ -85,6 +85,9 @@ public sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membersh
     /// <summary>Term of a Raft entry; null where the member does not know it any more, or this is no member.</summary>
     public Func<LogIndex, Term?> TermOf { get; init; } = static _ => null;
 
+    /// <inheritdoc cref="HubEngine.RequiresTls"/>
+    internal bool RequiresTls { get; init; }
+
     /// <summary>Does <see cref="IHubGrain.DismissRestore"/>; null if this is not a member.</summary>
     internal Func<HistoryId, bool, Task<HubChangeAnswer>>? DismissRestore { get; init; }
 }

@@ -228,7 +228,10 @@ internal sealed class HubRole : INodeRole
 
     public void AddTo(IServiceCollection services)
     {
-        services.AddSingleton(new HubServices(_hub.Sequencer, _hub) { TermOf = TermOf, DismissRestore = _dismissal.DismissAsync });
+        services.AddSingleton(new HubServices(_hub.Sequencer, _hub)
+        {
+            TermOf = TermOf, DismissRestore = _dismissal.DismissAsync, RequiresTls = _hub.RequiresTls,
+        });
         services.AddSingleton<ISequencer>(_hub.Sequencer);
     }
 

@@ -65,32 +65,8 @@ internal sealed class HubAnnouncer(
             return;
         }
 
-        var rows = client.Keyspace(AccessRows.Keyspace.Value);
-        if (announced is null && settings.KnownHub is not null)
-        {
-            await client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, cancellation);
-            await LimitCertificatesAsync(rows, cancellation);
-        }
-
+        var rows = await client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, cancellation);
         await rows.PutAsync(JoinRows.Hub, JoinRows.Write(hub), cancellation: cancellation);
-    }
-
-    /// <summary>
-    /// A cluster of <c>quicksilver init</c> begins with limited certificates. One that has data or a mode is left as it is.
-    /// </summary>
-    private async Task LimitCertificatesAsync(IKeyspace rows, CancellationToken cancellation)
-    {
-        const string Regions = AccessRows.PrincipalPrefix + CertificateRow.Regions;
-        if (!node.Store.Progress.Position.History.IsRestored)
-        {
-            var rule = new AccessRule { Grants = [new(AccessRight.Read, "*", default), new(AccessRight.Operate, "", default)] };
-            Mutation[] changes =
-            [
-                Mutation.Put(Regions, Encoding.ASCII.GetBytes(rule.ToString())),
-                Mutation.Put(CertificateRow.Key, Encoding.ASCII.GetBytes(CertificateRow.WordOf(CertificateMode.Limited))),
-            ];
-            await rows.CommitAsync([Condition.Absent(CertificateRow.Key), Condition.Absent(Regions)], changes, cancellation: cancellation);
-        }
     }
 
     private List<(string Key, T Value)> Read<T>(string prefix) where T : class

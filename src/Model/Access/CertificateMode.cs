@@ -2,16 +2,16 @@ using System.Text;
 
 namespace Quicksilver.Model;
 
-/// <summary>Which rights the certificates of regions and applications have. A later value is stricter.</summary>
+/// <summary>Which rights the certificates of regions and applications have. A later value is stricter. Stored in Raft entries.</summary>
 internal enum CertificateMode
 {
-    All,
+    All = 0,
 
     /// <summary>All rights, and nodes log each call that <see cref="Limited"/> would refuse.</summary>
-    Log,
+    Log = 1,
 
     /// <summary>The rights of the principal that the certificate names.</summary>
-    Limited,
+    Limited = 2,
 }
 
 /// <summary>The row of <see cref="AccessRows.Keyspace"/> that has the <see cref="CertificateMode"/>. Earlier versions skip it.</summary>

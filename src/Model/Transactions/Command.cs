@@ -117,6 +117,13 @@ public static class CommandWriter
         history.Write(writer.Reserve(HistoryId.SizeBytes));
     }
 
+    /// <summary>Forms a hub whose certificates are limited. All members must support <see cref="FeatureLevels.LimitedByDefault"/>.</summary>
+    internal static void WriteFormLimitedCluster(ByteWriter writer, OperationId operationId, ClusterUuid cluster, HistoryId history)
+    {
+        WriteFormCluster(writer, operationId, cluster, history);
+        writer.WriteByte((byte)CertificateMode.Limited);
+    }
+
     public static void WriteRaiseFeatureLevel(ByteWriter writer, OperationId operationId, int level)
     {
         WriteHeader(writer, CommandKind.RaiseFeatureLevel, operationId);

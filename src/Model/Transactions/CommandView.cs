@@ -383,11 +383,20 @@ public readonly ref struct CommandView
     }
 
     /// <summary>Body of a form cluster command.</summary>
-    public void ReadFormCluster(out ClusterUuid cluster, out HistoryId history)
+    public void ReadFormCluster(out ClusterUuid cluster, out HistoryId history) => ReadFormCluster(out cluster, out history, out _);
+
+    /// <summary>The same, and whether the hub starts with limited certificates.</summary>
+    internal void ReadFormCluster(out ClusterUuid cluster, out HistoryId history, out bool isLimited)
     {
         var reader = new ByteReader(_body);
         cluster = ClusterUuid.Read(reader.Take(ClusterUuid.SizeBytes));
         history = HistoryId.Read(reader.Take(HistoryId.SizeBytes));
+        isLimited = reader.Remaining > 0;
+        if (isLimited && reader.ReadByte() != (byte)CertificateMode.Limited)
+        {
+            throw reader.Malformed("the mode of certificates is unknown to this version");
+        }
+
         reader.ExpectEnd();
     }
 

@@ -14,10 +14,11 @@ internal sealed record BackupPlan(BackupSecret Secret, string? Wait = null, stri
 /// that right. Each round starts from the Secret and the nodes, so the next round repairs a plan that was never saved.
 /// Invariant: credentials are replaced only if the hub lacks their key, and a certificate goes only when nodes accept the credentials.
 /// </summary>
+/// <param name="region">Of the nodes that the job reads.</param>
 /// <param name="certificate">Path of the operator's own.</param>
 /// <param name="upstreams">Of a release without a hub.</param>
-internal sealed class BackupAccess(string principal, string certificate, TimeProvider time, IReadOnlyList<string>? upstreams = null)
-    : IAsyncDisposable
+internal sealed class BackupAccess(
+    string principal, string region, string certificate, TimeProvider time, IReadOnlyList<string>? upstreams = null) : IAsyncDisposable
 {
     /// <summary>An election must not give the job a certificate.</summary>
     private const int RoundsWithoutHub = 3;
@@ -25,15 +26,12 @@ internal sealed class BackupAccess(string principal, string certificate, TimePro
     private readonly BackupPrincipal _principal = new(principal, certificate, time);
     private int _withoutHub;
 
-    /// <summary>The region of the nodes if certificates are limited; otherwise null.</summary>
-    public string? LimitedRegion { get; init; }
-
     /// <param name="life">Of a certificate.</param>
     public async Task<BackupPlan> NextAsync(
         BackupSecret secret, IReadOnlyList<BackupNode> nodes, Authority authority, TimeSpan life, CancellationToken cancellation)
     {
         BackupSecret With(Credentials? credentials, bool needsCertificate = false) => needsCertificate || secret.HasCertificate
-            ? secret.WithCertificate(credentials, authority, life, time.GetUtcNow(), LimitedRegion)
+            ? secret.WithCertificate(credentials, authority, life, time.GetUtcNow(), region)
             : BackupSecret.Of(credentials);
 
         var trusted = Pem.ReadCertificates(authority.Trusted);
@@ -63,7 +61,7 @@ internal sealed class BackupAccess(string principal, string certificate, TimePro
         {
             return new(
                 With(held, needsCertificate: true),
-                Warning: $"The backup job has a certificate with all rights, until the hub can give it the right to back up. {grant.Why}");
+                Warning: $"The backup job has the rights of a node of '{region}', until the hub can give it the right to back up. {grant.Why}");
         }
 
         return new(With(made ?? held), grant.Result == GrantResult.Granted

@@ -14,10 +14,8 @@ internal sealed record BackupSpec(string Principal, string Secret, string Set);
 internal sealed class BackupKeeper(
     BackupSpec spec, Spec release, KubernetesApi api, string certificate, Action<string> log, TimeProvider time) : IAsyncDisposable
 {
-    private readonly BackupAccess _access = new(spec.Principal, certificate, time, release.Upstreams)
-    {
-        LimitedRegion = release.Tls?.Limited == true ? release.Sets.First(set => set.Name == spec.Set).Region : null,
-    };
+    private readonly BackupAccess _access =
+        new(spec.Principal, release.Sets.First(set => set.Name == spec.Set).Region, certificate, time, release.Upstreams);
 
     /// <summary>What the last round has found, and does not keep a job from succeeding.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];

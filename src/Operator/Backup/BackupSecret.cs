@@ -40,7 +40,7 @@ internal sealed class BackupSecret(IDictionary<string, byte[]> files)
     /// <summary>With a certificate that is made or renewed if necessary.</summary>
     /// <param name="credentials">Are kept until the nodes accept them.</param>
     /// <param name="region">Makes it that of a node, whose own region trusts it even if certificates are limited.</param>
-    public BackupSecret WithCertificate(Credentials? credentials, Authority authority, TimeSpan life, DateTimeOffset now, string? region) =>
+    public BackupSecret WithCertificate(Credentials? credentials, Authority authority, TimeSpan life, DateTimeOffset now, string region) =>
         OfCertificate(new CertificateBundle(region, [Application], [], life).Update(files, authority, now) ?? new(files), credentials);
 
     /// <param name="next">Has the certificate, and is changed.</param>

@@ -50,7 +50,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
             var count = isHub ? MaxHubMembers : Math.Max(set.Replicas, set.Spec.Size) + Spare;
             var bundle = new CertificateBundle(set.Spec.Region, set.Spec.FirstNodes(count), set.Spec.Hosts, Life)
             {
-                HasAuthority = isHub && tls.Limited,
+                HasAuthority = isHub && tls.HubSigns,
             };
             await KeepAsync(set.Spec.CertificatesSecret, bundle, KubernetesApi.ReferTo(set), mayCreate: mayStartHub || !isHub);
         }

@@ -4,18 +4,18 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
 
-/// <summary>The access rights that the values ask for: the issuer, the principals of the chart's applications, and limited certificates.</summary>
+/// <summary>The access rights that the values ask for: the issuer, and the principals of the chart's applications.</summary>
 /// <param name="certificate">Path of the operator's own.</param>
 internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, TimeProvider time)
 {
     /// <summary>Commands with this subject are sent to the hub: a region passes on no change of rights that is made with a certificate.</summary>
     public const string Subject = "access";
 
-    private bool _isLimited;
+    private bool _hasPrincipals;
     private bool _hasIssuer;
 
     /// <summary>A restore can bring back earlier rights.</summary>
-    public void CheckAgain() => _isLimited = false;
+    public void CheckAgain() => _hasPrincipals = false;
 
     /// <summary>Null if nothing is left to do.</summary>
     /// <param name="own">Gateways of this release.</param>
@@ -37,19 +37,28 @@ internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, T
             return issuer with { Subject = Subject };
         }
 
-        if (!tls.Limited || _isLimited)
+        if (_hasPrincipals || tls.Applications.All(application => application.Rights.Count == 0))
         {
             return null;
         }
 
         await using var client = OperatorClient.Open(hub, certificate, time);
         var rows = await client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, cancellation);
-        await WritePrincipalsAsync(rows, cancellation);
+        var mode = CertificateRow.Read((await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, cancellation))?.Text);
+        try
+        {
+            // In every mode, so that the dashboard and Prometheus keep working when an administrator limits the certificates.
+            await WritePrincipalsAsync(rows, cancellation);
+        }
+        catch (Exception e) when (mode != CertificateMode.Limited
+            && e is OperatorException or QuicksilverException { Code: QuicksilverErrorCode.AccessDenied })
+        {
+            // No call lacks these rights yet, so they must not hold up an upgrade.
+            return new Step.Warn($"With limited certificates, the dashboard or Prometheus would lack rights. {e.Message}");
+        }
 
-        // The command is not repeated, because it also gives rights to the regions that say they are tiers.
-        var mode = await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, cancellation);
-        _isLimited = CertificateRow.Read(mode?.Text) == CertificateMode.Limited;
-        return _isLimited ? null : new Step.Run(Subject, "access certificates limited");
+        _hasPrincipals = true;
+        return null;
     }
 
     private async Task<bool> HasIssuerAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)

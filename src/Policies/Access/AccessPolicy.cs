@@ -34,7 +34,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <inheritdoc/>
     public static AccessPolicy Empty { get; } = new(
         ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal),
-        ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal), TrustPolicy.Empty, CertificateMode.All,
+        ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal), TrustPolicy.Empty, mode: null,
         ImmutableSortedDictionary<string, MachineKey>.Empty.WithComparers(StringComparer.Ordinal));
 
     private readonly ImmutableDictionary<string, AccessRule> _rows;
@@ -52,9 +52,9 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     private ConcurrentDictionary<string, string[]>? _members;
 
     private AccessPolicy(
-        ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners, TrustPolicy trust, CertificateMode mode,
+        ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners, TrustPolicy trust, CertificateMode? mode,
         ImmutableSortedDictionary<string, MachineKey> machines) =>
-        (_rows, _owners, Trust, Certificates, Machines) = (rows, owners, trust, mode, machines);
+        (_rows, _owners, Trust, StoredMode, Machines) = (rows, owners, trust, mode, machines);
 
     /// <summary>The machines that have joined, in the order of their rows.</summary>
     public ImmutableSortedDictionary<string, MachineKey> Machines { get; }
@@ -64,7 +64,10 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     public TrustPolicy Trust { get; }
 
-    public CertificateMode Certificates { get; }
+    public CertificateMode Certificates => StoredMode ?? CertificateMode.All;
+
+    /// <summary>Null for a hub that was formed without TLS or by an earlier version, until an administrator chooses a mode.</summary>
+    public CertificateMode? StoredMode { get; }
 
     /// <summary>Names of principals and roles with their rows, in order.</summary>
     public IEnumerable<KeyValuePair<string, AccessRule>> Rows => _rows.OrderBy(row => row.Key, StringComparer.Ordinal);
@@ -74,12 +77,12 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     {
         if (TrustPolicy.Has(key))
         {
-            return new(_rows, _owners, Trust.With(key, value), Certificates, Machines);
+            return new(_rows, _owners, Trust.With(key, value), StoredMode, Machines);
         }
 
         if (MachineKey.Parse(Encoding.Latin1.GetString(key)) is { } machine)
         {
-            return new(_rows, _owners, Trust, Certificates, Machines.SetItem(machine.ToString(), machine));
+            return new(_rows, _owners, Trust, StoredMode, Machines.SetItem(machine.ToString(), machine));
         }
 
         if (CertificateRow.Is(key))
@@ -90,7 +93,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
         return NameOf(key) is { } name && AccessRule.TryParse(value, out var rule, out _)
             ? new(
                 _rows.SetItem(name, rule), WithoutKeysOf(name).SetItems(rule.Keys.Select(owned => KeyValuePair.Create(owned, name))), Trust,
-                Certificates, Machines)
+                StoredMode, Machines)
             : WithDelete(key);
     }
 
@@ -98,17 +101,17 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     {
         if (TrustPolicy.Has(key))
         {
-            return new(_rows, _owners, Trust.With(key, default), Certificates, Machines);
+            return new(_rows, _owners, Trust.With(key, default), StoredMode, Machines);
         }
 
         if (CertificateRow.Is(key))
         {
-            return new(_rows, _owners, Trust, CertificateMode.All, Machines);
+            return new(_rows, _owners, Trust, mode: null, Machines);
         }
 
         var name = Encoding.Latin1.GetString(key);
         return _rows.ContainsKey(name) || Machines.ContainsKey(name)
-            ? new(_rows.Remove(name), WithoutKeysOf(name), Trust, Certificates, Machines.Remove(name))
+            ? new(_rows.Remove(name), WithoutKeysOf(name), Trust, StoredMode, Machines.Remove(name))
             : this;
     }
 
@@ -290,7 +293,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
             }
         }
 
-        var mode = later.Certificates > Certificates ? later.Certificates : Certificates;
+        var mode = later.Certificates > Certificates ? later.StoredMode : StoredMode;
         return new(rows.ToImmutable(), owners.ToImmutable(), Trust.NarrowedBy(later.Trust), mode, Machines);
     }
 

@@ -8,6 +8,9 @@ namespace Quicksilver.Sequencing;
 /// <summary>Judges what principals may write, by the policies as the batch sees them.</summary>
 internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
 {
+    private const string EndsLimits = "This deletion would give every certificate all rights. "
+        + "If you intend that, first run: qs access certificates all";
+
     public StagedPolicy<AccessPolicy> Policies { get; } = new(batch);
 
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
@@ -49,7 +52,16 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
                 takesEvaluate: batch.FeatureLevel >= FeatureLevels.EvaluateRight, takesTrust: batch.FeatureLevel >= FeatureLevels.Trust,
                 takesModes: batch.FeatureLevel >= FeatureLevels.CertificateModes,
                 takesMachines: batch.FeatureLevel >= FeatureLevels.Machines)
+                ?? (ProtectsMode && Policies.After(keyspace.Id, command.MutationBytes)?.StoredMode is null ? EndsLimits : null)
             : null;
+
+    /// <summary>The outcome that refuses the deletion of a keyspace, or null.</summary>
+    public CommitOutcome? JudgeDrop(KeyspaceName name) =>
+        name == AccessPolicy.Keyspace && ProtectsMode ? CommitOutcome.Denied(EndsLimits) : null;
+
+    /// <summary>Without its row the mode is <c>all</c>, so an undo or a deleted prefix would end the limits unnoticed.</summary>
+    private bool ProtectsMode =>
+        batch.FeatureLevel >= FeatureLevels.LimitedByDefault && Policies.Current.Certificates == CertificateMode.Limited;
 
     /// <inheritdoc cref="MachineRevocations.Add"/>
     public CommitOutcome? RevokeMachines(KeyspaceState keyspace, ref ReadOnlySpan<byte> mutations) =>

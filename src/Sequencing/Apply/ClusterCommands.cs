@@ -7,14 +7,13 @@ namespace Quicksilver.Sequencing;
 /// <param name="supportedLevel">Highest feature level that may be applied; above it a member stops.</param>
 internal sealed class ClusterCommands(ApplyBatch batch, int supportedLevel)
 {
-    public CommitOutcome Form(in CommandView command)
+    public CommitOutcome Form(ClusterUuid cluster, HistoryId history)
     {
         if (!batch.Cluster.IsNone)
         {
             return CommitOutcome.Unchanged(batch.Revision);
         }
 
-        command.ReadFormCluster(out var cluster, out var history);
         batch.Adopt(cluster, history);
         batch.SetFeatureLevel(EntryApplier.FirstFeatureLevel);
         return CommitOutcome.Committed(batch.Revision);

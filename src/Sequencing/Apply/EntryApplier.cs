@@ -194,6 +194,7 @@ public sealed class EntryApplier
                 || command.DeletesPrefixes
                 || (command.Options & (CommandOptions.SkipUnchanged | CommandOptions.KeepExpiry)) != 0
                 || command.Kind is CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace or CommandKind.DeleteKeyspace or CommandKind.Expire
+                || command.Kind == CommandKind.FormCluster
                 || (command.Kind == CommandKind.Transaction && _batch.FindKeyspace(command.Keyspace) is { } keyspace && (keyspace.Settings.SkipUnchanged || _guards.LooksAtRows(keyspace))))
             {
                 return true;
@@ -225,7 +226,7 @@ public sealed class EntryApplier
         switch (command.Kind)
         {
             case CommandKind.FormCluster:
-                return _cluster.Form(command);
+                return Form(command, requestHash, now);
             case CommandKind.RaiseFeatureLevel:
                 return _cluster.RaiseFeatureLevel(command);
         }
@@ -259,6 +260,21 @@ public sealed class EntryApplier
         return _batch.FeatureLevel < AccessFeatureLevel
             ? CommitOutcome.Denied(NeedsAccessLevel)
             : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, writer, now);
+    }
+
+    /// <summary>Invariant: a secured hub gets its id and its limits in one batch, so no caller finds it without them.</summary>
+    private CommitOutcome Form(in CommandView command, ChainHash requestHash, LogTime now)
+    {
+        command.ReadFormCluster(out var cluster, out var history, out var isLimited);
+        var outcome = _cluster.Form(cluster, history);
+        if (!isLimited || outcome.Kind != CommitKind.Committed)
+        {
+            return outcome;
+        }
+
+        var (access, id) = (_batch.NextKeyspace, command.OperationId);
+        PutKeyspace(AccessPolicy.Keyspace, KeyspaceSettings.Default, id, requestHash, principal: default, now);
+        return Append(access, id with { RandomLow = ~id.RandomLow }, requestHash, principal: default, FirstRights.Mutations(), now);
     }
 
     /// <summary>What a command of a principal hears before the hub can judge it.</summary>
@@ -411,11 +427,18 @@ public sealed class EntryApplier
             return CommitOutcome.Invalid("All keyspace ids have been used.");
         }
 
+        return PutKeyspace(name, settings, command.OperationId, requestHash, principal, now);
+    }
+
+    private CommitOutcome PutKeyspace(
+        KeyspaceName name, KeyspaceSettings settings, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
+    {
+        var known = _batch.FindKeyspace(name);
         var row = CatalogRow.Write(known?.Id ?? _batch.NextKeyspace, settings, known?.CreatedAt ?? _batch.Revision.Next);
         var mutations = new ByteWriter();
         mutations.WriteVarint(1);
         MutationFormat.Write(mutations, MutationKind.Put, Encoding.ASCII.GetBytes(name.Value), default, row);
-        return Append(KeyspaceId.Catalog, command.OperationId, requestHash, principal, mutations.WrittenSpan, now);
+        return Append(KeyspaceId.Catalog, operationId, requestHash, principal, mutations.WrittenSpan, now);
     }
 
     private CommitOutcome DeleteKeyspace(in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
@@ -426,7 +449,7 @@ public sealed class EntryApplier
             return CommitOutcome.KeyspaceNotFound;
         }
 
-        if (!_rollouts.IsBeingRemoved(name) && (_rollouts.JudgeDrop(name) ?? _guards.JudgeDrop(known)) is { } refused)
+        if (!_rollouts.IsBeingRemoved(name) && (_rollouts.JudgeDrop(name) ?? _access.JudgeDrop(name) ?? _guards.JudgeDrop(known)) is { } refused)
         {
             return refused;
         }

@@ -26,16 +26,17 @@ public sealed class BackupAccessTests : IAsyncDisposable
     private readonly Dictionary<string, byte[]> _authoritySecret = Authority.Generate("store", Now);
     private readonly Authority _authority;
     private readonly LiveCluster _live;
-    private readonly BackupAccess _access;
     private readonly string _certificate;
+    private BackupAccess _access;
     private string[] _sources = ["hub"];
 
     public BackupAccessTests()
     {
         _authority = Authority.Read(_authoritySecret, Tls, Now);
-        _certificate = Issue(null, "operator");
+        _certificate = Issue(null, "admin");
         _live = LiveCluster.Create(hubs: 1, proxied: false, Secure);
-        _access = new(Principal, _certificate, TimeProvider.System);
+        _live.StaysLimited = true;
+        _access = new(Principal, "hub", _certificate, TimeProvider.System);
     }
 
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
@@ -43,15 +44,22 @@ public sealed class BackupAccessTests : IAsyncDisposable
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_job_keeps_the_certificate_of_version_03_until_the_hub_is_upgraded_and_then_has_one_right()
+    public async Task The_job_has_a_certificate_until_the_hub_is_upgraded_and_then_has_one_right()
     {
         UseReleasedHub();
         await _live.StartAsync("hub", Stop);
         var released = new CertificateBundle(null, ["backup"], [], Life).Update(Deleted.Files, _authority, Now)!;
         var early = await SettleAsync(new(released));
         Assert.Contains("qs hub upgrade", early.Warning, StringComparison.Ordinal);
-        Assert.Equal(released["backup.pem"], early.Secret.Files["backup.pem"]);
         await BackUpAsync(early.Secret);
+
+        // This hub cannot store a mode of certificates, so the upgrade goes as far as the level that can.
+        var refusal = await _live.QsAsync("hub", "hub", "upgrade", "--certificate", _certificate);
+        var status = await _live.QsAsync("hub", "status", "--json", "--certificate", _certificate);
+        Assert.Equal(ExitCodes.Error, refusal.ExitCode);
+        Assert.Contains($"\"featureLevel\":{FeatureLevels.CertificateModes},", status.Output, StringComparison.Ordinal);
+        Assert.Contains("run: qs access certificates limited", refusal.Errors, StringComparison.Ordinal);
+        await AdministerAsync("access certificates all");
 
         // The first plan is lost in a crash. The second one keeps the certificate, because no node has accepted its key yet.
         await AdministerAsync("hub upgrade");
@@ -85,6 +93,7 @@ public sealed class BackupAccessTests : IAsyncDisposable
         _live.Add("eu-1", like: "eu");
         _live.Change("eu-1", Secure);
         _sources = ["eu", "eu-1"];
+        _access = new(Principal, "eu", _certificate, TimeProvider.System, [_live.Gateway("hub")]);
 
         // A new installation waits for its hub without a certificate.
         await Task.WhenAll(_sources.Select(node => _live.StartAsync(node, Stop)));

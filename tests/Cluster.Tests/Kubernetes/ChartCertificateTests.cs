@@ -12,14 +12,17 @@ public sealed class ChartCertificateTests
     private static readonly Document Guide = Document.Read("docs/kubernetes.md");
 
     [Fact(Explicit = true)]
-    public Task The_guide_limits_the_certificates_revokes_a_key_and_replaces_the_authority() => InClusterAsync(async cluster =>
+    public Task A_new_release_is_limited_and_the_guide_gives_rights_revokes_a_key_and_replaces_the_authority() => InClusterAsync(async cluster =>
     {
         var release = new HelmRelease(cluster, "store");
-        await release.InstallAsync("hub.members=1", "regions.local.replicas=1");
+        await release.CreateBackupVolumeAsync();
+        await release.InstallAsync(
+            [.. BackupValues, "hub.members=1", "regions.local.replicas=1", "tls.applications={shop}", "dashboard.enabled=true"]);
         Directory.CreateDirectory(cluster.PathOf("clone"));
         Directory.CreateSymbolicLink(cluster.PathOf("clone/infra"), Repository.PathOf("infra"));
 
-        await LimitAsync(cluster, release);
+        await GiveRightsAsync(cluster, release);
+        await KeepBackupsAsync(cluster, release);
         var pods = await release.PodsAsync(".status.containerStatuses[0].containerID");
         await RevokeAsync(cluster, release);
         await ReplaceAuthorityAsync(cluster, release);
@@ -29,12 +32,34 @@ public sealed class ChartCertificateTests
         Assert.Contains("store-local-gateway:30000: read it", await release.TestAsync(), StringComparison.Ordinal);
     });
 
-    private static async Task LimitAsync(KubeCluster cluster, HelmRelease release)
+    private static async Task GiveRightsAsync(KubeCluster cluster, HelmRelease release)
     {
-        var steps = StepsOf("Limit the certificates", count: 2);
-        Assert.Contains("set certificates to log", await RunAsync(cluster, steps[0]), StringComparison.Ordinal);
-        await release.UpgradeAsync("tls.limited=true");
-        Assert.Equal("limited", (await RunAsync(cluster, steps[1])).Trim());
+        Assert.Equal("limited", await release.QsAsync("access", "certificates"));
+        Assert.Contains("principal/dashboard", await release.QsAsync("access", "list"), StringComparison.Ordinal);
+        var files = await release.KubectlAsync(
+            "get", "secret/store-hub-certificates", "-o", "go-template={{range $file, $_ := .data}}{{$file}} {{end}}");
+        Assert.DoesNotContain("authority", files, StringComparison.Ordinal);
+
+        await release.QsAsync("keyspace", "create", "flags");
+        await release.QsAsync("put", "flags", "checkout", "on");
+        var shop = Path.Combine(await cluster.SaveSecretAsync(Space, "store-shop-certificate"), "shop.pem");
+        Task<KubeResult> AsShopAsync(params string[] args) =>
+            cluster.TryRunAsync([HostPrograms.Qs, .. args, "--certificate", shop, "--gateway", release.GatewayOf("hub"), "--timeout", "30"]);
+        Assert.Equal(3, (await AsShopAsync("get", "flags", "checkout")).ExitCode);
+
+        await RunAsync(cluster, StepsOf("Connect", count: 3)[1]);
+        Assert.Equal("on", (await AsShopAsync("get", "flags", "checkout")).OrThrow());
+        Assert.Contains("may not", (await AsShopAsync("put", "flags", "checkout", "off")).Errors, StringComparison.Ordinal);
+        await release.BackUpAsync("limited");
+    }
+
+    private static async Task KeepBackupsAsync(KubeCluster cluster, HelmRelease release)
+    {
+        string[] withoutValues = ["-n", Space, "upgrade", "store", Chart, $"--set=image.repository={KubeCluster.ImageName}"];
+        Assert.Contains("lack backup.enabled", (await cluster.TryHelmAsync(withoutValues)).Errors, StringComparison.Ordinal);
+        await release.KubectlAsync("get", "cronjob/store-backup");
+        await release.UpgradeAsync("backup.enabled=false");
+        Assert.Empty(await release.KubectlAsync("get", "cronjob/store-backup", "--ignore-not-found"));
     }
 
     private static async Task RevokeAsync(KubeCluster cluster, HelmRelease release)
@@ -65,20 +90,21 @@ public sealed class ChartCertificateTests
         }
     }
 
-    private static string[] StepsOf(string heading, int count)
+    internal static string[] StepsOf(string heading, int count)
     {
         var blocks = Guide.Blocks().Where(block => block.Heading == heading && block.Language == "sh").ToList();
         Assert.Equal(count, blocks.Count);
         return [.. blocks.Select(block => string.Join('\n', block.Lines))];
     }
 
-    private static Task<string> RunAsync(KubeCluster cluster, string commands)
+    internal static Task<string> RunAsync(KubeCluster cluster, string commands)
     {
         Note(commands);
         return cluster.RunAsync("bash", "-ec", $$"""
             kubectl() { command kubectl -n {{Space}} "$@"; }
             helm() { command helm -n {{Space}} "$@"; }
             qs() { '{{HostPrograms.Qs}}' "$@"; }
+            mkdir -p '{{cluster.PathOf("clone")}}'
             cd '{{cluster.PathOf("clone")}}'
             {{commands}}
             """);

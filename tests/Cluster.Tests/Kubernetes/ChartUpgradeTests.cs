@@ -18,9 +18,6 @@ public sealed class ChartUpgradeTests
     [Fact(Explicit = true)]
     public Task The_last_release_is_upgraded_by_helm_alone() => UpgradeAsync(Releases.Names[^1]);
 
-    [Fact(Explicit = true)]
-    public Task The_first_chart_is_upgraded_by_helm_alone_and_its_backup_job_loses_the_right_to_write() => UpgradeAsync("04-afb51be3");
-
     private static async Task UpgradeAsync(string released)
     {
         using var source = new TempDirectory();
@@ -44,6 +41,15 @@ public sealed class ChartUpgradeTests
             var images = await release.PodsAsync(".spec.containers[0].image");
             Assert.All(images, pod => Assert.Equal($"{KubeCluster.ImageName}:{KubeCluster.Tag}", pod.Value));
             await release.BackUpAsync("old-level");
+
+            // Helm has not changed the mode of a hub with data.
+            Assert.Equal("all", await release.QsAsync("access", "certificates"));
+            Assert.Contains("qs access certificates limited", (await release.TryQsAsync("hub", "upgrade")).Errors, StringComparison.Ordinal);
+            foreach (var step in ChartCertificateTests.StepsOf("Limit the certificates", count: 2))
+            {
+                await ChartCertificateTests.RunAsync(cluster, step);
+                await load.ProgressAsync(SomeWrites);
+            }
 
             await release.QsAsync("hub", "upgrade");
             await release.WaitForOperatorAsync();

@@ -83,7 +83,7 @@ public sealed class HubTakeoverTests
 
     private static async Task InstallAsync(KubeCluster cluster, Site eu, Site us)
     {
-        await eu.ApplyAsync([$"hub.external.domain=eu.{Domain}", "tls.limited=true"]);
+        await eu.ApplyAsync([$"hub.external.domain=eu.{Domain}", "tls.hubSigns=true"]);
         await us.Release.CreateBackupVolumeAsync();
         await eu.ReadyAsync(240);
         await us.GetCredentialsAsync(eu);

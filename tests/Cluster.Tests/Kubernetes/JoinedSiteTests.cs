@@ -17,7 +17,7 @@ public sealed class JoinedSiteTests
     private static async Task RunAsync(KubeCluster cluster, KubeSites network, Site[] sites)
     {
         var (eu, us) = (sites[0], sites[1]);
-        string[] hub = ["hub.members=1", "hub.external.domain=eu.svc.cluster.local", "dashboard.enabled=true", "tls.limited=true"];
+        string[] hub = ["hub.members=1", "hub.external.domain=eu.svc.cluster.local", "dashboard.enabled=true", "tls.hubSigns=true"];
         string[] joined =
         [
             "hub.enabled=false", "tls.authoritySecret=", "tls.credentialsSecret=us", "workloadIdentity=true",

@@ -37,7 +37,7 @@ public sealed class SpreadHubTests
     public Task A_new_hub_starts_from_the_backup_of_a_small_cluster() => Site.InSitesAsync(Regions, async (cluster, _, sites) =>
     {
         var (eu, us, asia) = (sites[0], sites[1], sites[2]);
-        string[] values = [.. Three, "tls.limited=true"];
+        string[] values = Three;
         await BackUpSmallClusterAsync(new(cluster, "small", eu.Region));
 
         await ApplyAsync(eu, [.. values, "backup.volumeClaim=backups", "restore.name=move", "restore.url=/backup/store"]);
@@ -62,7 +62,7 @@ public sealed class SpreadHubTests
         const string Place = @"nodeSelector.kubernetes\.io/hostname=node-1";
         await small.CreateBackupVolumeAsync();
         await small.InstallAsync(
-            [.. BackupValues, "hub.members=1", "regions.local.replicas=1", "tls.limited=true", $"nodes.{Place}", $"operator.{Place}"]);
+            [.. BackupValues, "hub.members=1", "regions.local.replicas=1", $"nodes.{Place}", $"operator.{Place}"]);
         await small.QsAsync("keyspace", "create", "flags");
         await small.QsAsync("flag", "on", "flags", "checkout");
         await small.BackUpAsync("last");

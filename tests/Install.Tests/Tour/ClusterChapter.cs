@@ -6,7 +6,6 @@ internal sealed class ClusterChapter(Company company)
     public static readonly string[] Hub = ["hub-0", "hub-1", "hub-2"];
 
     private const string ByHand = "docs/certificates.md";
-    private const string Security = "docs/security.md";
 
     private Manual Manual => company.Manual;
 
@@ -23,7 +22,7 @@ internal sealed class ClusterChapter(Company company)
         var sources = Manual.Command("docs/maintenance.md", "qs replication status");
         await company.Operator.SeeAsync(sources, $"eu-1 +eu +{AddressOf("eu-0")}:");
 
-        await company.Operator.RunAsync(Manual.Command(Security, "qs access certificates limited"));
+        Assert.Equal("limited", await company.Operator.RunAsync("qs access certificates"));
         await company.Operator.RunAsync(Manual.Command("README.md", "keyspace create"));
         await WriteAsync();
         await ReadAsync();

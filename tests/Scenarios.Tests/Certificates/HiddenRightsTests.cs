@@ -37,6 +37,9 @@ public sealed class HiddenRightsTests(LimitedCluster limited) : IClassFixture<Li
     {
         await using var cluster = await LiveCluster.StartAsync(TestContext.Current.CancellationToken, change: settings =>
             settings with { Certificate = CertificateFiles.Of(limited.CertificateOf(settings.NodeId.Value)) });
+        var deletion = await cluster.QsAsync(
+            "hub", "keyspace", "delete", AccessRows.Keyspace.Value, "--yes", "--certificate", limited.CertificateOf("admin"));
+        Assert.True(deletion.ExitCode == ExitCodes.Ok, deletion.Errors);
         var run = await cluster.QsAsync("hub", "access", "certificates", "--certificate", limited.CertificateOf("operator"));
         Assert.Equal((ExitCodes.Ok, "all\n"), (run.ExitCode, run.Output));
     }

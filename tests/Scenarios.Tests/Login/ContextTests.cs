@@ -66,7 +66,7 @@ public sealed class ContextTests(IssuerCluster staging) : IClassFixture<IssuerCl
 
         Assert.Matches(@"principal/app\n(  (write a/b/|.*calls.*7)\n){2}[^ ]", await staging.RunAsync("access list"));
         Assert.Matches(
-            "(?s)cert:admin\tquicksilver.access\tkeyspaceCreated.*(\tquicksilver.access\tput\tprincipal/app\n.*){3}", await staging.RunAsync("audit --since 1h"));
+            "(?s)\tquicksilver.access\tkeyspaceCreated.*(cert:admin\tquicksilver.access\tput\tprincipal/app\n.*){3}", await staging.RunAsync("audit --since 1h"));
     }
 
     private async Task<string> WhereAsync(string options = "") => (await _qs.RunAsync($"get shop where {options}".Trim())).Trim();

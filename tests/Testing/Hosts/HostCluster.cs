@@ -109,6 +109,9 @@ public sealed class HostCluster : IAsyncDisposable
 
         await ReadyAsync(Nodes, stop);
         string[] patient = ["--timeout", "60"];
+
+        // The scenarios also act with the certificates of regions.
+        (await QsAsync(Hubs, ["access", "certificates", "all", .. patient], stop)).Success();
         (await QsAsync(Hubs, ["keyspace", "create", Keyspace, .. patient], stop)).Success();
         var key = await QsAsync(Hubs, ["access", "add", "application", "--read", Keyspace, "--write", Keyspace, .. patient], stop);
         await File.WriteAllTextAsync(Credentials, key.Success(), stop);
