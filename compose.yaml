@@ -2,8 +2,6 @@
 # There are no certificates, so the ports are published on loopback only. Every program on this machine can read and write.
 name: quicksilver
 
-# A name such as eu.localhost leads to the container within this network, and to its published port on the host.
-# Nodes announce these names, so that qs and the dashboard find all nodes from both sides.
 services:
   hub:
     extends: { file: infra/compose/compose.yaml, service: hub }
@@ -11,21 +9,13 @@ services:
     # Only this service builds the shared image. It does so at each "up", from the cache unless the sources have changed.
     build: .
     pull_policy: build
-    networks:
-      default: { aliases: [hub.localhost] }
-    environment:
-      Quicksilver__AdvertisedGateway: hub.localhost:30000
 
   eu:
     extends: { file: infra/compose/compose.yaml, service: eu }
     image: *image
     pull_policy: never
     depends_on: [hub]
-    networks:
-      default: { aliases: [eu.localhost] }
     environment:
-      Quicksilver__AdvertisedGateway: eu.localhost:30001
-      Quicksilver__Upstreams: hub.localhost:30000
       # For "docker compose exec eu qs".
       QUICKSILVER_GATEWAY: eu.localhost:30001
 

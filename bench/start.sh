@@ -51,7 +51,7 @@ declare -A ways=(
 for way in plain certificate; do
     { qs keyspace create flags ${ways[$way]} && qs put flags checkout on ${ways[$way]}; } >/dev/null
 done
-qs access add reader --read flags ${ways[certificate]} >reader.key
+qs access add reader --read flags ${ways[certificate]} --output reader.key >/dev/null
 
 # seconds BUILD WAY: user and system time of one get.
 seconds() {

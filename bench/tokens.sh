@@ -30,7 +30,7 @@ for command in "keyspace create flags" "put flags key value" "access issuer add 
     "access trust pod --issuer idp --claim scope=read" "access grant pod --read flags"; do
     qs $command >/dev/null
 done
-qs access add app --read flags >app.key
+qs access add app --read flags --output app.key >/dev/null
 own=$(qs access token app.key)
 outside=$(curl -fsS --cacert idp.pem -d 'grant_type=client_credentials&scope=read&aud=qs' https://localhost:21124/token | cut -d '"' -f 4)
 

@@ -21,6 +21,9 @@ x-health: &health
   timeout: 20s
   start_period: 60s
 
+# A name such as eu.localhost leads to the container within this network, and to its published port on the host.
+# Nodes announce these names, so that qs and the dashboard find all nodes from both sides.
+# With such a name, a node also rejects requests for the host name of a web site, which prevents DNS rebinding.
 services:
   hub:
     <<: *container
@@ -29,10 +32,11 @@ services:
       Quicksilver__Role: hub
       Quicksilver__NodeId: hub-0
       Quicksilver__Hub__Members: hub-0=127.0.0.1:32000
-      # The name by which eu knows it. Otherwise qs status would take that name for another node, and report it as down.
-      Quicksilver__AdvertisedGateway: hub:30000
+      Quicksilver__AdvertisedGateway: hub.localhost:30000
       Quicksilver__Ports__Http: "${QUICKSILVER_HUB_HTTP_PORT:-8080}"
     ports: ["127.0.0.1:30000:30000", "127.0.0.1:${QUICKSILVER_HUB_HTTP_PORT:-8080}:${QUICKSILVER_HUB_HTTP_PORT:-8080}"]
+    networks:
+      default: { aliases: [hub.localhost] }
     volumes: ["hub:/data"]
     healthcheck:
       <<: *health
@@ -46,10 +50,13 @@ services:
       Quicksilver__Role: replica
       Quicksilver__NodeId: eu-0
       Quicksilver__Region: eu
-      Quicksilver__Upstreams: hub:30000
+      Quicksilver__AdvertisedGateway: eu.localhost:30001
+      Quicksilver__Upstreams: hub.localhost:30000
       Quicksilver__Ports__Gateway: "30001"
       Quicksilver__Ports__Http: "${QUICKSILVER_EU_HTTP_PORT:-8081}"
     ports: ["127.0.0.1:30001:30001", "127.0.0.1:${QUICKSILVER_EU_HTTP_PORT:-8081}:${QUICKSILVER_EU_HTTP_PORT:-8081}"]
+    networks:
+      default: { aliases: [eu.localhost] }
     volumes: ["eu:/data"]
     healthcheck:
       <<: *health

@@ -43,6 +43,17 @@ public sealed class ComposeFileTests
         Assert.DoesNotContain("--plain-http", ValuesOf(Released, "entrypoint").Concat(ValuesOf(Released, "command")).SelectMany(Items));
     }
 
+    /// <summary>NamedNodesTests shows that such a node rejects the host name of a web site. The other file extends these services.</summary>
+    [Theory]
+    [InlineData("hub")]
+    [InlineData("eu")]
+    public void Node_announces_a_name_below_localhost_that_its_network_knows(string node)
+    {
+        var service = Read(Released)["services"][node];
+        Assert.StartsWith($"{node}.localhost:", $"{service["environment"]["Quicksilver__AdvertisedGateway"]}", StringComparison.Ordinal);
+        Assert.Equal([$"{node}.localhost"], Items(service["networks"]["default"]["aliases"]));
+    }
+
     private static IEnumerable<string> Items(YamlNode list) => ((YamlSequenceNode)list).Select(item => $"{item}");
 
     private static IEnumerable<YamlNode> ValuesOf(string file, string key) =>

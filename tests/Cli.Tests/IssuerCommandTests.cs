@@ -17,7 +17,7 @@ public sealed class IssuerCommandTests(IssuerCluster cluster) : IClassFixture<Is
 
         var add = $"access issuer add idp {rebuilt.Url} --audience {TestIssuer.Audience} {ca}";
         var advice = $"access issuer set-url idp {rebuilt.Url}";
-        Assert.Contains($"'qs {advice}'", (await cluster.RunAsync(add, ExitCodes.Usage)).Trim().Split('\n')[^1], StringComparison.Ordinal);
+        Assert.EndsWith($"run: qs {advice}", (await cluster.RunAsync(add, ExitCodes.Usage)).Trim().Split('\n')[^1], StringComparison.Ordinal);
         await cluster.QsAsync($"{advice} {ca}");
         Assert.Equal((401, 200), await StatusAsync());
         await cluster.RunAsync(add);

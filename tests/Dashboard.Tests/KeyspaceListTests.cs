@@ -28,6 +28,24 @@ public sealed class KeyspaceListTests(SharedCluster shared)
         Assert.NotEqual(0, large.GetProperty("changedAt").GetInt64());
     }
 
+    [Theory]
+    [InlineData("quicksilver.access", false)]
+    [InlineData("quicksilver.guards", false)]
+    [InlineData("deletable", true)]
+    public async Task Delete_is_offered_and_done_only_for_a_keyspace_of_users(string name, bool mayDelete)
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await client.EnsureKeyspaceAsync(name, Stop);
+        await using var site = await Site.EnterAsync(
+            [shared.Cluster.Gateway("hub")], mayWrite: true, change: options => options.MayWriteAccess = options.MayWriteGuards = true);
+
+        var list = await site.GetAsync($"/api/keyspaces?prefix={name}", page => page.GetProperty("keyspaces").GetArrayLength() > 0, name);
+
+        Assert.Equal(mayDelete, list.GetProperty("keyspaces")[0].GetProperty("mayDelete").GetBoolean());
+        using var answer = await site.SendAsync(HttpMethod.Delete, $"/v1/{name}?confirm={name}", null, Site.Change);
+        Assert.Equal(mayDelete, answer.IsSuccessStatusCode);
+    }
+
     [Fact]
     public async Task A_search_in_several_prefixes_and_copies_finds_each_key_once()
     {

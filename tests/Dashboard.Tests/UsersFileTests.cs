@@ -1,10 +1,12 @@
 using System.Net;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
 
-/// <summary>Goal: a change of the users file applies to the next request. Method: a dashboard without a cluster, and its file.</summary>
-public sealed class UsersFileTests : IDisposable
+/// <summary>Goal: a change of the users file applies to the next request, and to open streams. Method: a dashboard, and its file.</summary>
+public sealed class UsersFileTests(SharedCluster shared) : IDisposable
 {
     private const string Operator = $"operator {Site.Key}";
     private const string KeyOfAda = "ada-ada-ada-ada-ada-ada-ada-ada-ada";
@@ -61,16 +63,54 @@ public sealed class UsersFileTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(5, false)]
+    public void Users_of_a_missing_file_stay_for_five_seconds_after_its_last_read(int seconds, bool stays)
+    {
+        var time = new FakeTimeProvider();
+        File.WriteAllText(UsersFile, Operator);
+        var users = new KeyUsers(new() { UsersFile = UsersFile }, time, NullLogger<KeyUsers>.Instance);
+        time.Advance(TimeSpan.FromHours(1));
+        Assert.Single(users.Current);
+
+        File.Delete(UsersFile);
+        time.Advance(TimeSpan.FromSeconds(seconds));
+
+        Assert.Equal(stays ? 1 : 0, users.Current.Count);
+    }
+
     [Fact]
-    public async Task Last_users_stay_while_the_file_is_missing()
+    public async Task Deleted_file_ends_every_sign_in_until_it_is_back()
     {
         await using var site = await EnterAsync();
 
         File.Delete(UsersFile);
 
+        await Eventually.TrueAsync(async () => !await MaySignInAsync(site, Site.Key), "a refused key", TestContext.Current.CancellationToken);
+        using var refused = await site.SendAsync(HttpMethod.Get, "/api/unknown");
+        Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);
+        Assert.Single(site.Log, line => line.StartsWith("Cannot read the users file", StringComparison.Ordinal));
+        File.WriteAllText(UsersFile, Operator);
         Assert.True(await MaySignInAsync(site, Site.Key));
-        Assert.True(await MaySignInAsync(site, Site.Key));
-        Assert.Single(site.Log, line => line.StartsWith("The users file", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("/api/overview?stream")]
+    [InlineData("/v1/removed-user?watch")]
+    public async Task Open_stream_ends_when_its_user_is_removed(string target)
+    {
+        var stop = TestContext.Current.CancellationToken;
+        await using var client = shared.Cluster.Connect("hub");
+        await client.Catalog.CreateAsync("removed-user", cancellation: stop);
+        await using var site = await EnterAsync(shared.Cluster.Gateway("hub"));
+        using var answer = await site.SendAsync(HttpMethod.Get, target);
+        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+        await using var stream = await answer.Content.ReadAsStreamAsync(stop);
+
+        File.WriteAllText(UsersFile, $"ada {KeyOfAda}");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.CopyToAsync(Stream.Null, stop).WaitAsync(Eventually.Deadline, stop));
     }
 
     [Fact]
@@ -103,9 +143,9 @@ public sealed class UsersFileTests : IDisposable
         return answer.IsSuccessStatusCode;
     }
 
-    private Task<Site> EnterAsync()
+    private Task<Site> EnterAsync(string? gateway = null)
     {
         File.WriteAllText(UsersFile, Operator);
-        return Site.EnterAsync([$"127.0.0.1:{Ports.Free()}"], change: options => options.UsersFile = UsersFile);
+        return Site.EnterAsync([gateway ?? $"127.0.0.1:{Ports.Free()}"], change: options => options.UsersFile = UsersFile);
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
@@ -47,18 +48,12 @@ internal static class AccessCommands
         private readonly Option<string[]> _evaluate = Scope("--evaluate", "Evaluate these flags over OFREP, without reading their definitions");
         private readonly Option<string[]> _manage = new("--manage") { Description = "Create, change and delete these keyspaces; '*' stands for any characters", HelpName = "KEYSPACE" };
         private readonly Option<bool> _operate = new("--operate") { Description = "See the state of nodes, and the names of all keyspaces" };
-        private readonly Option<int?> _maxCalls = new("--max-calls")
-        {
-            Description = "Limit of concurrent requests and watches at each node. Default: 1,024 requests and 8,192 watches",
-            Validators = { Checks.AtLeast(1) },
-        };
-        private readonly Option<int?> _maxWrites = new("--max-writes") { Description = "Limit of writes per second at each node. Default: no limit", Validators = { Checks.AtLeast(1) } };
-        private readonly Option<string?> _fresh = new("--fresh")
-        {
-            Description = "Reject requests in a region without contact to the hub for this long: 10m or 12h. Default: no limit", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION",
-        };
-
         private readonly Option<bool> _access = new("--access") { Description = "Read and change access rights" };
+
+        private readonly Option<bool> _openPrefix = new("--open-prefix")
+        {
+            Description = "Confirm a prefix that ends in a letter or digit: shop/tenant1 also permits shop/tenant10",
+        };
 
         private readonly Dictionary<AccessRight, Option<bool>> _ofCluster = new()
         {
@@ -71,7 +66,7 @@ internal static class AccessCommands
         private static Option<string[]> Scope(string name, string what) =>
             new(name) { Description = $"{what}: KEYSPACE or KEYSPACE/PREFIX, where '*' in the keyspace stands for any characters; repeat it for more", HelpName = "SCOPE" };
 
-        public void AddTo(Command command)
+        public void AddTo(Command command, bool gives = true)
         {
             command.Options.Add(_read);
             command.Options.Add(_write);
@@ -80,24 +75,24 @@ internal static class AccessCommands
             command.Options.Add(_operate);
             command.Options.Add(_access);
             _ofCluster.Values.ToList().ForEach(command.Options.Add);
+            if (gives)
+            {
+                command.Options.Add(_openPrefix);
+            }
         }
 
-        /// <summary>What only somebody who sends requests has.</summary>
-        public void AddLimitsTo(Command command)
+        /// <summary>A right that is stored needs no confirmation, so that a script can be repeated.</summary>
+        public void ThrowIfOpen(ParseResult parsed, AccessRule? stored)
         {
-            command.Options.Add(_maxCalls);
-            command.Options.Add(_maxWrites);
-            command.Options.Add(_fresh);
+            var open = Read(parsed).ExceptBy(stored?.Grants.Select(grant => grant.Line) ?? [], grant => grant.Line)
+                .FirstOrDefault(grant => Rune.DecodeLastFromUtf8(grant.Prefix.Span, out var last, out _) == OperationStatus.Done && Rune.IsLetterOrDigit(last));
+            if (open is not null && !parsed.GetValue(_openPrefix))
+            {
+                throw new ArgumentException(
+                    $"The right '{open.Line}' also covers longer names, such as '{open.Scope}0', so nothing was changed. If that is meant, add --open-prefix. "
+                    + $"For one folder, write: --{AccessRule.WordOf(open.Right)} {Shell.Word(open.Scope + "/")}");
+            }
         }
-
-        public AccessRule WithLimits(ParseResult parsed, AccessRule rule) => rule with
-        {
-            MaxCalls = parsed.GetValue(_maxCalls), MaxWrites = parsed.GetValue(_maxWrites), Fresh = parsed.GetValue(_fresh) is { } fresh ? ParseFresh(fresh) : null,
-        };
-
-        /// <summary>A row has it in milliseconds, as a positive 32-bit number.</summary>
-        private static TimeSpan ParseFresh(string text) =>
-            Durations.Parse(text) is { TotalMilliseconds: >= 1 and <= int.MaxValue } fresh ? fresh : throw new FormatException($"--fresh is {text}; it must be 1ms to 24d.");
 
         public List<AccessGrant> Read(ParseResult parsed)
         {
@@ -125,23 +120,22 @@ internal static class AccessCommands
 
     private static Option<string[]> RoleOption() => new("--role") { Description = "Has the rights of this role, too; repeat it for more", HelpName = "NAME" };
 
-    private static Option<string?> ExpiresOption() => new("--expires") { Description = "Time after which it has no rights: 12h or 30d. Default: never", Validators = { TimeOptions.CheckDuration } };
-
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
+        var (principal, rights, roles, limits) = (PrincipalArgument(), new Rights(), RoleOption(), new PrincipalLimitOptions());
         var output = SecretFile.Option(
             "Writes the credentials to this private file. Changes nothing if it has them, and the rights are the same");
         var verb = new Verb(
             "add", Needs.ChangeAccess, "Adds an application or person, and prints its credentials. Keep them secret",
-            "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires, output };
+            "qs access add checkout --read flags --write flags/shop/ --output checkout.key") { principal, roles, output };
         rights.AddTo(verb);
-        rights.AddLimitsTo(verb);
+        limits.AddTo(verb);
         return add(verb, async (parsed, run) =>
         {
             var name = Check(parsed.GetRequiredValue(principal));
-            var file = SecretFile.Open(parsed.GetValue(output));
-            var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
+            var file = SecretFile.Open(run, parsed.GetValue(output));
+            var rule = new AccessRule { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) };
+            rule = (await limits.ReadAsync(parsed, run))(rule);
             await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             await WarnOfMissingAsync(run, rule);
             var rows = run.Client.Keyspace(AccessPolicy.Keyspace.Value);
@@ -159,7 +153,7 @@ internal static class AccessCommands
                     : file.Report(run, file.AddAuthorities(AuthoritiesOf(run)) ? "added an authority" : null);
             }
 
-            rule = await InLogTimeAsync(run, rule);
+            rights.ThrowIfOpen(parsed, stored: null);
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
 
             // Order matters: after a commit of unknown outcome, a repeat finds the key in the file.
@@ -173,60 +167,47 @@ internal static class AccessCommands
 
     private static Command Set(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
+        var (principal, rights, roles, limits) = (PrincipalArgument(), new Rights(), RoleOption(), new PrincipalLimitOptions());
         var verb = new Verb(
-            "set", Needs.ChangeAccess, "Replaces the rights of an application or person, with immediate effect",
-            "qs access set checkout --read flags") { principal, roles, expires };
+            "set", Needs.ChangeAccess, "Replaces the rights of an application or person, with immediate effect. Limits that are not given stay",
+            "qs access set checkout --read flags", "qs access set checkout --read flags --expires never") { principal, roles };
         rights.AddTo(verb);
-        rights.AddLimitsTo(verb);
+        limits.AddTo(verb);
         return add(verb, async (parsed, run) =>
         {
-            var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
+            var next = new AccessRule { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) };
+            var withLimits = await limits.ReadAsync(parsed, run);
             await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, next);
-            next = await InLogTimeAsync(run, next);
-            AccessRule? old = null;
-            var code = await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = (old = rule).Keys });
-            if (code == ExitCodes.Ok && DroppedLimits(old!, next) is [_, ..] dropped)
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule =>
             {
-                run.Warn($"this command has also removed limits. To keep them, repeat it with {string.Join(' ', dropped)}");
-            }
-
-            return code;
+                rights.ThrowIfOpen(parsed, rule);
+                return withLimits(rule) with { Grants = next.Grants, Roles = next.Roles };
+            });
         });
-    }
-
-    /// <summary>The options for the limits that a principal had, and that its new rights lack.</summary>
-    private static List<string> DroppedLimits(AccessRule old, AccessRule next)
-    {
-        (bool IsDropped, string Option)[] limits =
-        [
-            (old.Expires != LogTime.None && next.Expires == LogTime.None, "--expires DURATION"),
-            (old.MaxCalls is not null && next.MaxCalls is null, $"--max-calls {old.MaxCalls}"),
-            (old.MaxWrites is not null && next.MaxWrites is null, $"--max-writes {old.MaxWrites}"),
-            (old.Fresh is not null && next.Fresh is null, $"--fresh {(long?)old.Fresh?.TotalMilliseconds}ms"),
-        ];
-        return [.. limits.Where(limit => limit.IsDropped).Select(limit => limit.Option)];
     }
 
     private static Command Grant(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var (principal, rights, roles) = (PrincipalArgument(), new Rights(), RoleOption());
+        var (principal, rights, roles, limits) = (PrincipalArgument(), new Rights(), RoleOption(), new PrincipalLimitOptions());
         var verb = new Verb(
             "grant", Needs.ChangeAccess, "Adds rights or changes limits, and keeps all else",
             "qs access grant checkout --evaluate flags") { principal, roles };
         rights.AddTo(verb);
-        rights.AddLimitsTo(verb);
+        limits.AddTo(verb);
         return add(verb, async (parsed, run) =>
         {
-            var more = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) });
+            var more = new AccessRule { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) };
+            var withLimits = await limits.ReadAsync(parsed, run);
             await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, more);
-            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => rule with
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule =>
             {
-                Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => grant.Line)],
-                Roles = [.. rule.Roles.Union(more.Roles)],
-                MaxCalls = more.MaxCalls ?? rule.MaxCalls, MaxWrites = more.MaxWrites ?? rule.MaxWrites, Fresh = more.Fresh ?? rule.Fresh,
+                rights.ThrowIfOpen(parsed, rule);
+                return withLimits(rule) with
+                {
+                    Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => grant.Line)], Roles = [.. rule.Roles.Union(more.Roles)],
+                };
             });
         });
     }
@@ -237,7 +218,7 @@ internal static class AccessCommands
         var verb = new Verb(
             "revoke", Needs.ChangeAccess, "Takes away rights or roles, named as for qs access grant, and keeps all else",
             "qs access revoke checkout --evaluate flags") { principal, roles };
-        rights.AddTo(verb);
+        rights.AddTo(verb, gives: false);
         return add(verb, (parsed, run) => Revocation.RunAsync(
             run, Check(parsed.GetRequiredValue(principal)), new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) }));
     }
@@ -250,12 +231,12 @@ internal static class AccessCommands
         return add(
             new Verb(
                 "key", Needs.ChangeAccess, "Gives an application or person another key, and prints the new credentials",
-                "qs access key checkout > checkout.key", "qs access key checkout --only > checkout.key") { principal, only, output },
+                "qs access key checkout --output checkout.key", "qs access key checkout --only --output checkout.key") { principal, only, output },
             async (parsed, run) =>
             {
                 var name = Check(parsed.GetRequiredValue(principal));
                 await ThrowIfNoPrincipalsAsync(run, name);
-                var file = SecretFile.Open(parsed.GetValue(output));
+                var file = SecretFile.Open(run, parsed.GetValue(output));
                 _ = file?.FindKeyOf(name, run.Client.Session!.Value.Cluster);
                 file?.RequireWritable();
                 Credentials? credentials = null;
@@ -302,6 +283,8 @@ internal static class AccessCommands
             var rule = new AccessRule { Grants = rights.Read(parsed) };
             await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             await WarnOfMissingAsync(run, rule);
+            var row = await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(AccessPolicy.RolePrefix + role, ReadOptions.Linearizable, run.Cancellation);
+            rights.ThrowIfOpen(parsed, row is not null && AccessRule.TryParse(row.Value.Span, out var stored, out _) ? stored : null);
             return run.Report(await PutAsync(run, AccessPolicy.RolePrefix + role, rule, new()), $"set role {role}");
         });
     }
@@ -396,6 +379,7 @@ internal static class AccessCommands
             (parsed, run) =>
             {
                 using var credentials = Credentials.Read(parsed.GetRequiredValue(file));
+                StandardOutput.MakePrivate(run.Output);
                 run.WriteLine(credentials.CreateToken(TimeProvider.System.GetUtcNow()));
                 return Task.FromResult(ExitCodes.Ok);
             });
@@ -434,13 +418,24 @@ internal static class AccessCommands
 
     public static string Check(string name) => NodeId.TryParse(name, out _) ? name : throw new FormatException($"'{name}' is not a name: a-z, 0-9, '.', '_', '-'; at most 63 characters.");
 
-    private static LogTime Expiry(string? expires) => expires is null ? LogTime.None : new((TimeProvider.System.GetUtcNow() + Durations.Parse(expires)).ToUnixTimeMilliseconds());
-
     private static ValueTask<CommitResult> PutAsync(Invocation run, string key, AccessRule rule, WriteOptions options) =>
         run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(key, Encoding.ASCII.GetBytes(rule.ToString()), options, run.Cancellation);
 
-    private static async Task<int> ChangeAsync(Invocation run, string name, Func<AccessRule, AccessRule> change) =>
-        await TryChangeAsync(run, name, change) is { } result ? run.Report(result, $"changed {name}") : ExitCodes.Error;
+    private static async Task<int> ChangeAsync(Invocation run, string name, Func<AccessRule, AccessRule> change)
+    {
+        AccessRule? written = null;
+        if (await TryChangeAsync(run, name, rule => written = change(rule)) is not { } result)
+        {
+            return ExitCodes.Error;
+        }
+
+        if (RepeatedPrincipal.HasExpired(run, written!))
+        {
+            run.Warn($"'{name}' has expired, so it has no rights. To renew them, run: qs access grant {name} --expires 30d");
+        }
+
+        return run.Report(result, $"changed {name}");
+    }
 
     /// <summary>
     /// Changes a row that exists, again where somebody else changed it meanwhile. Null if there is none, which is reported.
@@ -474,18 +469,6 @@ internal static class AccessCommands
             await Trust.HiddenRights.ThrowIfHiddenAsync(run);
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, Missing(Check(name)));
         }
-    }
-
-    private static async Task<AccessRule> InLogTimeAsync(Invocation run, AccessRule rule)
-    {
-        if (rule.Expires == LogTime.None)
-        {
-            return rule;
-        }
-
-        // Its answer has the corrections.
-        await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation);
-        return rule with { Expires = run.Corrections.ToLog(rule.Expires) };
     }
 
     /// <param name="file">Has the credentials already, so that only the change is printed. Null to print the credentials.</param>

@@ -130,6 +130,12 @@ internal static class DashboardCommand
         }
 
         var isPersonal = users is null && options.SignIn is null;
+        if (isPersonal)
+        {
+            // The printed address has the key.
+            StandardOutput.MakePrivate(run.Output);
+        }
+
         options.Connection = isPersonal ? ConnectionOf(run) : null;
         if (run.IsOfPrincipal)
         {

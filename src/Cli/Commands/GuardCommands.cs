@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text;
-using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Wording;
@@ -25,55 +23,64 @@ internal static class GuardCommands
     private static Command Set(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = ValueCommands.KeyspaceArgument();
-        var notEmpty = new Option<bool>("--not-empty") { Description = "Refuse empty values" };
-        var sizeChange = new Option<int?>("--size-change") { Description = "Refuse a value that is more than N times larger or smaller than before", HelpName = "N", Validators = { Checks.Between(2, 1_000_000) } };
-        var deletes = new Option<string[]>("--deletes") { Description = "Refuse to delete more keys at once: a number, or a share such as 5%; repeat it for both", HelpName = "N|N%" };
-        var isJson = new Option<bool>("--valid-json") { Description = "Refuse values that are not JSON" };
-        var schema = new Option<string?>("--schema") { Description = "Refuse values that do not match this JSON schema", HelpName = "FILE" };
+        var options = new GuardOptions();
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it, the command only lists the keys that violate the guards" };
-        return add(
-            new Verb(
-                "set", Needs.Write, "Replaces the guards of a keyspace", "qs guard set flags --not-empty --deletes 100 --yes",
-                "qs guard set flags --schema flags.schema.json") { keyspace, notEmpty, sizeChange, deletes, isJson, schema, yes },
-            async (parsed, run) =>
-            {
-                var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace));
-                var text = new StringBuilder();
-                text.Append(parsed.GetValue(notEmpty) ? "not-empty\n" : "").Append(parsed.GetValue(sizeChange) is { } times ? $"size-change {times}\n" : "");
-                text.Append(string.Concat((parsed.GetValue(deletes) ?? []).Select(most => $"deletes {most}\n"))).Append(parsed.GetValue(isJson) ? "json\n" : "");
-                text.Append(parsed.GetValue(schema) is { } file ? $"schema {await Task.Run(() => ReadSchema(file)).WaitAsync(run.Cancellation)}\n" : "");
-                if (!GuardRule.TryParse(Encoding.UTF8.GetBytes(text.ToString()), out var rule, out var problem))
-                {
-                    throw new FormatException($"The guards are invalid: {problem}.");
-                }
-
-                if (rule.IsEmpty)
-                {
-                    throw new ArgumentException("Name at least one guard. To remove all, use qs guard remove.");
-                }
-
-                if (rule.Schema is FullSchema { Ignored: { } ignored })
-                {
-                    await run.Errors.WriteLineAsync($"qs: warning: {ignored}.");
-                }
-
-                await GuardNotices.WarnOfDroppedAsync(run, name, rule);
-                if (!parsed.GetValue(yes))
-                {
-                    return await PreviewAsync(run, name, rule);
-                }
-
-                var guards = await run.Client.EnsureKeyspaceAsync(GuardPolicy.Keyspace.Value, run.Cancellation);
-                return run.Report(await guards.PutAsync(name.Value, rule.ToString(), null, run.Cancellation), $"set the guards of {name}");
-            });
+        var verb = new Verb(
+            "set", Needs.Write, "Sets the given guards of a keyspace, and keeps the others", "qs guard set flags --not-empty --deletes 100 --yes",
+            "qs guard set flags --schema flags.schema.json", "qs guard set flags --deletes none --yes") { keyspace };
+        options.AddTo(verb);
+        verb.Options.Add(yes);
+        return add(verb, async (parsed, run) =>
+        {
+            var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace));
+            var change = await options.ReadAsync(parsed, run);
+            return parsed.GetValue(yes)
+                ? await WriteAsync(run, name, change)
+                : await PreviewAsync(run, name, change((await ReadAsync(run, name)).Rule ?? new()));
+        });
     }
 
-    /// <summary>The schema in one line, as a row has it.</summary>
-    private static string ReadSchema(string file) => TextFile.Parse(file, isStrict: true, text =>
+    /// <summary>Starts again if another writer has changed the guards meanwhile.</summary>
+    private static async Task<int> WriteAsync(Invocation run, KeyspaceName name, Func<GuardRule, GuardRule> change)
     {
-        using var json = JsonDocument.Parse(text, TextFile.JsonOptions);
-        return JsonSerializer.Serialize(json.RootElement);
-    });
+        var guards = await run.Client.EnsureKeyspaceAsync(GuardPolicy.Keyspace.Value, run.Cancellation);
+        while (true)
+        {
+            // A caller that may not read guards can still set the first ones, unless these would hide those of a staged keyspace.
+            var (stored, revision) = await ReadAsync(run, name);
+            if (stored is not null || RolloutNames.AsNext(name.Value) is null)
+            {
+                var unchanged = new WriteOptions { IfAbsent = revision is null, IfRevision = revision };
+                var result = await guards.PutAsync(name.Value, change(stored ?? new()).ToString(), unchanged, run.Cancellation);
+                if (result.Status != CommitStatus.ConditionFailed)
+                {
+                    return run.Report(result, $"set the guards of {name}");
+                }
+            }
+
+            if (stored is null)
+            {
+                throw new QuicksilverException(
+                    QuicksilverErrorCode.AccessDenied,
+                    $"To keep the other guards of {name}, this command needs the right --read {GuardPolicy.Keyspace}. Nothing was changed.");
+            }
+        }
+    }
+
+    /// <summary>The guards that apply, or null if the caller sees none. The revision is null unless the keyspace has a row of its own.</summary>
+    private static async Task<(GuardRule? Rule, Revision? Revision)> ReadAsync(Invocation run, KeyspaceName name)
+    {
+        try
+        {
+            var own = await run.Client.Keyspace(GuardPolicy.Keyspace.Value).GetAsync(name.Value, ReadOptions.Linearizable, run.Cancellation);
+            var row = own is null ? await GuardReads.ReadRowAsync(run.Client, name, run.IsOfPrincipal, run.Cancellation) : own.Value;
+            return (row is { } found ? GuardRule.OfStored(found.Span) ?? new() : null, own?.Revision);
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.KeyspaceNotFound)
+        {
+            return (null, null);
+        }
+    }
 
     /// <summary>Names the keys whose value of today could not be written again.</summary>
     private static async Task<int> PreviewAsync(Invocation run, KeyspaceName name, GuardRule rule)

@@ -80,6 +80,7 @@ internal static class InviteCommands
 
     private static async Task<int> InviteAsync(Invocation run, Invitation wanted)
     {
+        StandardOutput.MakePrivate(run.Output);
         var rows = run.Client.Keyspace(AccessRows.Keyspace.Value);
         await RequireLimitedAsync(run, rows);
         var authorities = AccessCommands.AuthoritiesOf(run);

@@ -29,7 +29,7 @@ internal static class JoinCommand
         return add(verb, async (parsed, run) =>
         {
             using var credentials = Credentials.Read(run.Credentials ?? throw new ArgumentException(
-                "This needs --credentials. An administrator makes those of region eu with: qs access add region.eu > eu.key"));
+                "This needs --credentials. An administrator makes those of region eu with: qs access add region.eu --output eu.key"));
             var (place, holder) = (parsed.GetRequiredValue(directory), HolderOf(parsed.GetValue(name), credentials.Principal));
             if (File.Exists(Path.Combine(place, CertificateAuthority.KeyFile)))
             {

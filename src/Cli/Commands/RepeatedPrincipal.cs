@@ -6,11 +6,14 @@ namespace Quicksilver.Cli.Commands;
 internal static class RepeatedPrincipal
 {
     public static string Refusal(string name, SecretFile? file) => file is null
-        ? $"'{name}' exists already. Add rights with qs access grant, or give it another key with 'qs access key {name}'. "
-            + "If you have redirected the output to its file of credentials, the shell has emptied that file: make new ones with "
-            + $"'qs access key {name} --output {name}.key'. With --output, qs access add is safe to repeat."
+        ? $"'{name}' exists already. Add rights with qs access grant. With --output, qs access add is safe to repeat. "
+            + "If you have redirected the output to its file of credentials, the shell has emptied that file. "
+            + $"To make new credentials, run: qs access key {name} --output {name}.key"
         : $"'{name}' exists already, and '{file.Name}' has none of its keys. "
-            + $"Make new credentials with 'qs access key {name} --output {file.Name}'.";
+            + $"To make new credentials, run: qs access key {name} --output {Shell.Word(file.Name)}";
+
+    public static bool HasExpired(Invocation run, AccessRule rule) =>
+        rule.Expires != LogTime.None && run.Corrections.ToDate(rule.Expires) <= TimeProvider.System.GetUtcNow();
 
     /// <summary>Null if the command has nothing to do.</summary>
     /// <param name="key">The public key in the file.</param>
@@ -21,15 +24,16 @@ internal static class RepeatedPrincipal
             return Refusal(found.Name, file);
         }
 
-        var fix = $"To change that, run qs access set {found.Name} with the options of this command, but without --output.";
+        var fix = $"To change that, run qs access set {found.Name} with the options of this command, but without --output. "
+            + "Name each limit that is to be removed, as in --expires never.";
         if (!LinesOf(found.Rule).ToHashSet().SetEquals(LinesOf(wanted)))
         {
             return $"'{found.Name}' exists already, with other rights: "
                 + $"{string.Join(", ", LinesOf(found.Rule).DefaultIfEmpty("none"))}. {fix}";
         }
 
-        return found.Rule.Expires != LogTime.None && run.Corrections.ToDate(found.Rule.Expires) <= TimeProvider.System.GetUtcNow()
-            ? $"'{found.Name}' exists already, and has expired. {fix}"
+        return HasExpired(run, found.Rule)
+            ? $"'{found.Name}' exists already, and has expired. To renew it, run: qs access grant {found.Name} --expires 30d"
             : null;
     }
 

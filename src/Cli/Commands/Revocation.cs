@@ -16,7 +16,6 @@ internal static class Revocation
 
         var key = AccessRows.PrincipalPrefix + name;
         string? problem = null;
-        List<AccessGrant> remaining = [];
         var result = await TrustRows.ChangeAsync(run, policy =>
         {
             var rows = policy.Rows.ToDictionary();
@@ -32,7 +31,7 @@ internal static class Revocation
             {
                 Grants = [.. rule.Grants.ExceptBy(LinesOf(taken), grant => grant.Line)], Roles = [.. rule.Roles.Except(taken.Roles)],
             };
-            remaining = [.. rule.Grants, .. rule.Roles.SelectMany(role => rows.GetValueOrDefault(AccessRows.RolePrefix + role)?.Grants ?? [])];
+            ThrowIfKept(name, taken, rule, rows);
             return [new(key, rule.ToString())];
         });
         if (result is not { } done)
@@ -40,14 +39,26 @@ internal static class Revocation
             return Removal.NotFound(run, problem!);
         }
 
-        foreach (var grant in AccessGrant.Intersect([.. taken.Grants], remaining))
-        {
-            run.Warn(run.ForErrors(
-                plain: $"'{name}' still has the right '{grant.Line}', because another right or a role includes it. See 'qs access list'.",
-                released: $"'{name}' still has '{grant.Line}' by another of its rights or by a role. See qs access list."));
-        }
-
         return await Removal.ReportAccessAsync(run, done, $"changed {name}");
+    }
+
+    /// <summary>A narrower right may stay. One that includes all of a revoked right would make the command have no effect.</summary>
+    private static void ThrowIfKept(string name, AccessRule taken, AccessRule left, Dictionary<string, AccessRule> rows)
+    {
+        var sources = left.Grants.Select(grant => (Grant: grant, Line: grant.Line)).Concat(
+            from role in left.Roles
+            from grant in rows.GetValueOrDefault(AccessRows.RolePrefix + role)?.Grants ?? []
+            select (Grant: grant, Line: $"role {role}"));
+        var kept =
+            from grant in taken.Grants
+            from source in sources
+            where AccessGrant.Intersect([grant], [source.Grant]).Contains(grant)
+            select $"'{name}' would keep the right '{grant.Line}' through '{source.Line}', so nothing was changed. "
+                + "Revoke that too, or name all rights that are to stay with qs access set.";
+        if (kept.FirstOrDefault() is { } problem)
+        {
+            throw new InvalidDataException(problem);
+        }
     }
 
     private static IEnumerable<string> LinesOf(AccessRule rule) =>

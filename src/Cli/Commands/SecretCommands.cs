@@ -26,12 +26,12 @@ internal static class SecretCommands
         return add(
             new Verb(
                 "add", Needs.ChangeAccess, "Gives an application another secret for the header 'Authorization: Bearer', and prints it",
-                "qs access secret add prometheus > prometheus.secret") { principal, output },
+                "qs access secret add prometheus --output prometheus.secret") { principal, output },
             async (parsed, run) =>
             {
                 var (name, secret) = (parsed.GetRequiredValue(principal), StaticSecret.Create());
                 var key = StaticSecret.KeyOf(secret)!;
-                var file = SecretFile.Open(parsed.GetValue(output));
+                var file = SecretFile.Open(run, parsed.GetValue(output));
                 while (await PrincipalKeys.FindAsync(run, name) is { } found)
                 {
                     if (file is { Text.Length: > 0 })
@@ -85,7 +85,7 @@ internal static class SecretCommands
                     if (others.Count == found.Rule.Keys.Count)
                     {
                         // Without what was given: it may be the whole secret.
-                        return Removal.NotFound(run, $"'{name}' has no secret with this id. Nothing was revoked: see qs access secret list {name}.");
+                        return Removal.NotFound(run, $"'{name}' has no secret with this id. Nothing was revoked. To list the IDs, run: qs access secret list {name}");
                     }
 
                     if (await found.TryReplaceAsync(run, others) is { } result)

@@ -15,11 +15,12 @@ internal sealed record SecretFile(string Name, string Target, string Text)
 {
     public static Option<string?> Option(string description) => new("--output") { Description = description, HelpName = "FILE" };
 
-    /// <summary>Null without a name.</summary>
-    public static SecretFile? Open(string? name)
+    /// <summary>Null without a name. The secret is then printed, so a file on standard output is made private.</summary>
+    public static SecretFile? Open(Invocation run, string? name)
     {
         if (name is null)
         {
+            StandardOutput.MakePrivate(run.Output);
             return null;
         }
 

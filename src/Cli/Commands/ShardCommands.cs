@@ -19,12 +19,12 @@ internal static class ShardCommands
         var old = new Argument<string>("old") { Description = "The owner to replace; it need not be running" };
         var replacement = new Argument<string>("new") { Description = "The running node that takes its shards" };
         var owners = new Option<string>("--owners") { Description = "The nodes that keep values, separated by commas. All others are edges", HelpName = "NODES", Required = true };
-        var copies = new Option<int>("--copies") { Description = "Owners of each shard", DefaultValueFactory = _ => 2 };
+        var copies = new Option<int?>("--copies") { Description = "Owners of each shard. Default: unchanged, at first 2" };
         copies.Validators.Add(Checks.Between(1, ShardTable.MaxCopies));
-        var shards = new Option<int>("--shards") { Description = "Number of shards", DefaultValueFactory = _ => 32 };
+        var shards = new Option<int?>("--shards") { Description = "Number of shards. Default: unchanged, at first 32" };
         shards.Validators.Add(Checks.Between(1, Limits.SlotCount));
-        var keyspaces = new Option<string?>("--keyspaces") { Description = "Patterns of the keyspaces to shard, separated by commas. Default: all", HelpName = "PATTERNS" };
-        var cacheOnly = new Option<bool>("--cache-only") { Description = "Owners keep no values either, and share their caches" };
+        var keyspaces = new Option<string?>("--keyspaces") { Description = "Patterns of the keyspaces to shard, separated by commas. Default: unchanged, at first '*'", HelpName = "PATTERNS" };
+        var cacheOnly = new Option<bool>("--cache-only") { Description = "Owners keep no values either, and share their caches; --cache-only false ends that" };
         var isNew = new Option<bool>("--new") { Description = "The nodes of the region have not started yet. They then never need the disk for all values" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Check and show the change, and change nothing" };
         var skipDisk = new Option<bool>("--skip-disk-check") { Description = "Begin even if a node seems to lack the disk space" };
@@ -46,17 +46,17 @@ internal static class ShardCommands
         {
             Changing(
                 new(
-                    "set", Needs.Change, "Shards a region, or replaces all its settings, and waits for the move",
+                    "set", Needs.Change, "Shards a region, or changes the given settings, and waits for the move",
                     "qs region shard set eu --owners eu-0,eu-1,eu-2")
                 {
                     owners, copies, shards, keyspaces, cacheOnly, isNew,
                 },
-                parsed => new ShardRequest.Set(
+                parsed => new ShardRequest.Update(
                     ParseNodes(Split(parsed.GetRequiredValue(owners), owners)), parsed.GetValue(copies), parsed.GetValue(shards),
-                    Subscription.TryCreate(parsed.GetValue(keyspaces) is { } text ? Split(text, keyspaces) : null, out var patterns, out var problem)
-                        ? patterns
+                    parsed.GetValue(keyspaces) is not { } text ? null
+                        : Subscription.TryCreate(Split(text, keyspaces), out var patterns, out var problem) ? patterns
                         : throw new FormatException($"--keyspaces: {problem}."),
-                    parsed.GetValue(cacheOnly)) { IsNewRegion = parsed.GetValue(isNew) }),
+                    parsed.IsGiven(cacheOnly) ? parsed.GetValue(cacheOnly) : null) { IsNewRegion = parsed.GetValue(isNew) }),
             Changing(
                 new("join", Needs.Change, "Makes running nodes owners, and waits for the move", "qs region shard join eu eu-3") { nodes },
                 parsed => new ShardRequest.Join(ParseNodes(parsed.GetRequiredValue(nodes)))),

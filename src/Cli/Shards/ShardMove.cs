@@ -43,6 +43,7 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     {
         var survey = await cluster.SurveyAsync(cancellation).ConfigureAwait(false);
         var row = await cluster.ReadAsync(cancellation).ConfigureAwait(false);
+        request = request is ShardRequest.Update update ? update.Complete(row.Table) : request;
         if (request is ShardRequest.Set { IsNewRegion: true })
         {
             return PlanNew(new(row, request.Target(row.Table, survey), []), survey);

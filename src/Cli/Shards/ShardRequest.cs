@@ -26,25 +26,42 @@ internal abstract record ShardRequest
             var count = Owners.Count;
             if (count < Copies)
             {
-                var fewer = count == 0 ? "" : $", or keep fewer copies: '{(this with { Copies = count }).Command(survey.Region)}'";
-                throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners{fewer}.");
+                var fewer = count == 0 ? "." : $", or keep fewer copies: {(this with { Copies = count }).Command(survey.Region)}";
+                throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners{fewer}");
             }
 
             if (count > Shards * Copies)
             {
                 var more = this with { Shards = (count + Copies - 1) / Copies };
-                throw new ShardRefusalException($"{count} owners cannot share {Shards * Copies} copies of shards. Use more shards: '{more.Command(survey.Region)}'.");
+                throw new ShardRefusalException($"{count} owners cannot share {Shards * Copies} copies of shards. Use more shards: {more.Command(survey.Region)}");
             }
 
             return ShardPlanner.Plan(table.Current, Owners, Copies, Shards, Keyspaces, IsCacheOnly);
         }
 
-        /// <summary>This request as it is typed. It names every setting, because <c>set</c> replaces them all.</summary>
+        /// <summary>This request as it is typed. It names every setting, because the region may have other ones.</summary>
         private string Command(RegionName region)
         {
-            var keyspaces = Keyspaces.Patterns is { } patterns ? $" --keyspaces \"{string.Join(',', patterns)}\"" : "";
+            var keyspaces = $" --keyspaces {Shell.Word(string.Join(',', Keyspaces.Patterns ?? ["*"]))}";
             return $"qs region shard set {region} --owners {string.Join(',', Owners)} --copies {Copies} --shards {Shards}{keyspaces}"
-                + (IsCacheOnly ? " --cache-only" : "") + (IsNewRegion ? " --new" : "");
+                + (IsCacheOnly ? " --cache-only" : " --cache-only false") + (IsNewRegion ? " --new" : "");
+        }
+    }
+
+    /// <summary>A <see cref="Set"/> as it is typed: a setting that is null keeps the value that the region has, or is moving to.</summary>
+    public sealed record Update(IReadOnlyList<NodeId> Owners, int? Copies, int? Shards, Subscription? Keyspaces, bool? IsCacheOnly) : ShardRequest
+    {
+        /// <inheritdoc cref="Set.IsNewRegion"/>
+        public bool IsNewRegion { get; init; }
+
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => Complete(table).Target(table, survey);
+
+        public Set Complete(ShardTable table)
+        {
+            var had = (table.Next ?? table.Current) is { ShardCount: > 0 } layout ? layout : null;
+            return new(
+                Owners, Copies ?? (had is null ? 2 : ShardChange.CopiesOf(had)), Shards ?? had?.ShardCount ?? 32,
+                Keyspaces ?? had?.Keyspaces ?? Subscription.All, IsCacheOnly ?? had?.IsCacheOnly ?? false) { IsNewRegion = IsNewRegion };
         }
     }
 

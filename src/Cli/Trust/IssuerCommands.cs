@@ -6,6 +6,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Login;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Trust;
 
@@ -22,37 +23,58 @@ internal static class IssuerCommands
 
     private static Argument<string> UrlArgument() => new("url") { Description = "Exactly as in the claim 'iss' of its tokens" };
 
-    private static Option<string?> KeysOption() => Text("--keys-url", "URL", "URL of the issuer's keys. Default: from its discovery document");
+    private static Option<string?> KeysOption() => Text("--keys-url", "URL", "URL of the issuer's keys, or none for its discovery document");
 
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (name, url) = (NameArgument(), UrlArgument());
         var audiences = new Option<string[]>("--audience")
         {
-            Description = "Audience of the tokens; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT", Required = true,
+            Description = "Audience of the tokens, which a new issuer needs; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT",
         };
-        var regions = Text("--regions", "REGIONS", "Regions whose nodes accept the tokens, such as 'eu-*,hub'. Default: all");
+        var regions = Text("--regions", "REGIONS", "Regions whose nodes accept the tokens, such as 'eu-*,hub'. A new issuer has '*'");
         var keys = KeysOption();
-        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: those of the system");
-        var claim = Text("--name-claim", "CLAIM", "Claim that names the user in the audit. Default: sub");
+        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate, or none for those of the system");
+        var claim = Text("--name-claim", "CLAIM", "Claim that names the user in the audit. A new issuer has sub");
         var login = new LoginOptions();
-        var noDevice = new Option<bool>("--no-device-flow") { Description = "Make qs login always use the browser, for an issuer that blocks the device flow" };
+        var noDevice = new Option<bool>("--no-device-flow") { Description = "Make qs login always use the browser, for an issuer that blocks the device flow; --no-device-flow false ends that" };
         var verb = new Verb(
-            "add", Needs.ChangeAccess.WithOtherServers, "Adds an issuer, or replaces its options. Its tokens need a trust rule",
+            "add", Needs.ChangeAccess.WithOtherServers, "Adds an issuer, or changes the options that are given. Its tokens need a trust rule",
             "qs access issuer add github https://token.actions.githubusercontent.com --audience quicksilver")
         {
             name, url, audiences, regions, keys, authorities, claim, login.Redirect, login.Scopes, login.Secret, noDevice,
         };
-        return add(verb, (parsed, run) => AddAsync(
-            run, AccessCommands.Check(parsed.GetRequiredValue(name)),
-            new(CheckUrl(parsed.GetRequiredValue(url)), [.. parsed.GetRequiredValue(audiences).Distinct()])
+        return add(verb, async (parsed, run) =>
+        {
+            var (issuerName, address) = (AccessCommands.Check(parsed.GetRequiredValue(name)), CheckUrl(parsed.GetRequiredValue(url)));
+            var keysUrl = parsed.Choose(keys, null, CheckUrl);
+            var trusted = parsed.Choose(authorities, null, ReadAuthorities) ?? [];
+            var created = new Issuer(address, []) { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
+            (Issuer Issuer, LoginSettings Login) Plan(TrustPolicy trust)
             {
-                Regions = parsed.GetValue(regions)?.Split(',', StringSplitOptions.TrimEntries) ?? [],
-                KeysUrl = parsed.GetValue(keys) is { } given ? CheckUrl(given) : null,
-                Authorities = parsed.GetValue(authorities) is { } file ? ReadAuthorities(file) : [],
-                NameClaim = parsed.GetValue(claim) ?? Issuer.DefaultNameClaim,
-            },
-            login.Override(new(NoDeviceFlow: parsed.GetValue(noDevice)), parsed)));
+                var (old, settings) = (trust.Issuers.GetValueOrDefault(issuerName, created), trust.Logins.GetValueOrDefault(issuerName, LoginSettings.None));
+                ThrowIfMoved(issuerName, old, created with { KeysUrl = keysUrl });
+                var issuer = old with
+                {
+                    Audiences = parsed.GetValue(audiences) is [_, ..] given ? [.. given.Distinct()] : old.Audiences,
+                    Regions = parsed.GetValue(regions) switch { null => old.Regions, "*" => [], var list => list.Split(',', StringSplitOptions.TrimEntries) },
+                    KeysUrl = parsed.IsGiven(keys) ? keysUrl : old.KeysUrl,
+                    Authorities = parsed.IsGiven(authorities) ? trusted : old.Authorities,
+                    NameClaim = parsed.GetValue(claim) ?? old.NameClaim,
+                };
+                return issuer.Audiences.Count == 0
+                    ? throw new ArgumentException($"Option '--audience' is required, because the issuer '{issuerName}' is new.")
+                    : (issuer, login.Override(settings with { NoDeviceFlow = parsed.Choose(noDevice, settings.NoDeviceFlow) }, parsed));
+            }
+
+            await CheckAsync(run, Plan((await TrustRows.ReadAsync(run)).Policy.Trust).Issuer);
+            var result = await TrustRows.ChangeAsync(run, policy =>
+            {
+                var (issuer, settings) = Plan(policy.Trust);
+                return [new(AccessRows.IssuerPrefix + issuerName, issuer.ToString()), new(LoginSettings.Prefix + issuerName, settings.ToRow())];
+            });
+            return run.Report(result!.Value, $"set issuer {issuerName}");
+        });
     }
 
     public static Option<string?> Text(string name, string value, string description) =>
@@ -75,18 +97,15 @@ internal static class IssuerCommands
             : text;
     }
 
-    private static async Task<int> AddAsync(Invocation run, string name, Issuer issuer, LoginSettings login)
+    private static void ThrowIfMoved(string name, Issuer old, Issuer wanted)
     {
-        issuer = issuer with { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
-        await CheckAsync(run, issuer);
-        var keys = issuer.KeysUrl is null ? "" : $" --keys-url {issuer.KeysUrl}";
-        var result = await TrustRows.ChangeAsync(
-            run, policy => (policy.Trust.Issuers.GetValueOrDefault(name) ?? issuer) is var old && old.Url != issuer.Url
-                ? throw new FormatException(
-                    $"'{name}' is the issuer {old.Url}. If the new one replaces it, keep its rules with "
-                    + $"'qs access issuer set-url {name} {issuer.Url}{keys}'. Otherwise choose another name.")
-                : [new(AccessRows.IssuerPrefix + name, (issuer with { Id = old.Id }).ToString()), new(LoginSettings.Prefix + name, login.ToRow())]);
-        return run.Report(result!.Value, $"set issuer {name}");
+        if (old.Url != wanted.Url)
+        {
+            var keys = wanted.KeysUrl is null ? "" : $" --keys-url {Shell.Word(wanted.KeysUrl)}";
+            throw new FormatException(
+                $"'{name}' is the issuer {old.Url}. For a second issuer, choose another name. "
+                + $"To replace this one and keep its rules, run: qs access issuer set-url {name} {Shell.Word(wanted.Url)}{keys}");
+        }
     }
 
     private static async Task CheckAsync(Invocation run, Issuer issuer)
@@ -122,7 +141,7 @@ internal static class IssuerCommands
     private static Command SetUrl(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (argument, url, keys) = (NameArgument(), UrlArgument(), KeysOption());
-        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: as before");
+        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate, or none for those of the system. Default: as before");
         var verb = new Verb(
             "set-url", Needs.ChangeAccess.WithOtherServers,
             "Changes the URL of an issuer, and keeps its trust rules. Tokens with the old URL are refused",
@@ -130,11 +149,15 @@ internal static class IssuerCommands
         return add(verb, async (parsed, run) =>
         {
             var (name, address) = (AccessCommands.Check(parsed.GetRequiredValue(argument)), CheckUrl(parsed.GetRequiredValue(url)));
-            var keysUrl = parsed.GetValue(keys) is { } given ? CheckUrl(given) : null;
-            var trusted = parsed.GetValue(authorities) is { } file ? ReadAuthorities(file) : null;
+            var keysUrl = parsed.Choose(keys, null, CheckUrl);
+            var trusted = parsed.Choose(authorities, null, ReadAuthorities) ?? [];
 
             // The old URL of the keys does not stay: the old issuer could then sign for the new one.
-            Issuer Moved(Issuer old) => old with { Url = address, KeysUrl = keysUrl, Authorities = trusted ?? old.Authorities };
+            Issuer Moved(Issuer old) => old with
+            {
+                Url = address, KeysUrl = parsed.IsGiven(keys) || old.Url != address ? keysUrl : old.KeysUrl,
+                Authorities = parsed.IsGiven(authorities) ? trusted : old.Authorities,
+            };
             if ((await TrustRows.ReadAsync(run)).Policy.Trust.Issuers.TryGetValue(name, out var current))
             {
                 await CheckAsync(run, Moved(current));

@@ -18,5 +18,5 @@ internal static class AccessDiagnosis
     private static string Describe(AccessEnd access) => access.IsOfCertificate
         ? $"The certificate of application {access.Caller} is valid only until {access.End:u}. Renew it, or it cannot connect from then on."
         : $"The rights of principal {access.Caller} end at {access.End:u}. "
-            + $"To extend them, run 'qs access set {access.Caller} --expires 30d' with all its rights.";
+            + $"To extend them, run 'qs access grant {access.Caller} --expires 30d'.";
 }

@@ -7,15 +7,18 @@ namespace Quicksilver.Dashboard;
 /// The people who sign in with a key. If they come from a file, each request reads it, so that a removed person loses access at once.
 /// Safe for concurrent use.
 /// </summary>
-internal sealed partial class KeyUsers(DashboardOptions options, ILogger<KeyUsers> logger)
+internal sealed partial class KeyUsers(DashboardOptions options, TimeProvider time, ILogger<KeyUsers> logger)
 {
+    /// <summary>How long the last users stay after the file was last read, if it is missing: editors move a file away to save it.</summary>
+    private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
 
     /// <summary>Null for a pipe too, such as that of a shell's process substitution, because it can be read only once.</summary>
     private readonly string? _file = options.UsersFile is { } path && !FileKind.IsSpecial(path) ? path : null;
     private IReadOnlyList<DashboardUser>? _users;
     private string? _text;
-    private bool _isMissing;
+    private long _readAt = time.GetTimestamp();
     private volatile bool _isUnreadable;
 
     public IReadOnlyList<DashboardUser> Current
@@ -42,22 +45,16 @@ internal sealed partial class KeyUsers(DashboardOptions options, ILogger<KeyUser
         try
         {
             var text = TextFile.Read(file, isStrict: false);
-            (_isMissing, _isUnreadable) = (false, false);
+            (_readAt, _isUnreadable) = (time.GetTimestamp(), false);
             if (text != _text)
             {
                 // An invalid line admits no user, but does not lock the others out.
                 (_text, _users) = (text, DashboardUser.Parse(text, (line, problem) => LineIgnored(logger, line, file, problem)));
             }
         }
-        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException && time.GetElapsedTime(_readAt) < s_grace)
         {
-            // The last version stays in force: editors move a file away to save it, and scripts delete a temporary one after the start.
-            if (!_isMissing && !_isUnreadable)
-            {
-                Missing(logger, file);
-            }
-
-            _isMissing = true;
+            // The time counts from the last read, because the file may have been deleted long before this request.
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
@@ -73,9 +70,6 @@ internal sealed partial class KeyUsers(DashboardOptions options, ILogger<KeyUser
 
     [LoggerMessage(2, LogLevel.Warning, "Ignoring line {Line} of the users file '{File}', because it {Problem}. Correct that line")]
     private static partial void LineIgnored(ILogger logger, int line, string file, string problem);
-
-    [LoggerMessage(3, LogLevel.Warning, "The users file '{File}' is missing, so its last users keep access. To remove them, create it empty")]
-    private static partial void Missing(ILogger logger, string file);
 
     [LoggerMessage(4, LogLevel.Error, "Cannot read the users file '{File}', so no key is accepted. {Cause} Let the dashboard read the file")]
     private static partial void Unreadable(ILogger logger, string file, string cause);

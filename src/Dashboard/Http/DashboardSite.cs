@@ -47,13 +47,7 @@ internal sealed class DashboardSite(
         {
             await RunAsync(call).ConfigureAwait(false);
         }
-        else if (signIn.NameOf(request) is { } user)
-        {
-            call.By = user;
-            await gate.RequireOwnAsync(call).ConfigureAwait(false);
-            await RunAsync(call).ConfigureAwait(false);
-        }
-        else if (!await gate.TryRunAsync(call, RunAsync).ConfigureAwait(false))
+        else if (!await gate.TryRunWithKeyAsync(call, RunAsync).ConfigureAwait(false) && !await gate.TryRunAsync(call, RunAsync).ConfigureAwait(false))
         {
             throw signIn.RefuseStranger(context);
         }

@@ -3,6 +3,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Flags;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
@@ -57,7 +58,7 @@ internal sealed class KeyspaceRoutes(
             keyspace.Name, keyspace.Source, keyspace.IsStaged, keyspace.SeesRings, keyspace.MaySteer,
             Readable = keyspace.Readable.Select(prefix => prefix.Memory),
             Writable = keyspace.Writable.Where(_ => mayChange).Select(prefix => prefix.Memory),
-            MayDelete = mayChange && keyspace is { MayManage: true, IsStaged: false },
+            MayDelete = mayChange && keyspace is { MayManage: true, IsStaged: false } && SystemKeyspaces.Find(keyspace.Name) is null,
             Rollout = RolloutRoutes.Describe(keyspace),
             HasFlags = HasFlags(keyspace),
             Contents = keyspace.Contents is { } contents

@@ -9,7 +9,7 @@ namespace Quicksilver.Dashboard;
 /// Lets a person use a route if a node permits its operation. The features of the request then have the <see cref="Person"/>, the
 /// <see cref="PersonVerdict"/>, and its <see cref="CallerIdentity"/> and <see cref="CallerRights"/>.
 /// </summary>
-internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, RefusalLog refusals, TimeProvider time)
+internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, SignIn signIn, RefusalLog refusals, TimeProvider time)
 {
     /// <summary>How often a stream is judged again.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
@@ -29,6 +29,31 @@ internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, Refusa
         context.Features.Set(verdict.Caller);
         context.Features.Set(verdict.Rights);
         call.By = verdict.Caller!.Writer!;
+        await RunWhileAsync(call, answer, () => RequireAsync(call, person)).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>
+    /// As <see cref="TryRunAsync"/>, for a user with a key, who has the rights of the token or credentials with which the dashboard runs, if any.
+    /// </summary>
+    public async Task<bool> TryRunWithKeyAsync(RouteCall call, Func<RouteCall, Task> answer)
+    {
+        if (signIn.NameOf(call.Context.Request) is not { } user)
+        {
+            return false;
+        }
+
+        call.By = user;
+        call.Context.Features.Set(await RequireOwnAsync(call).ConfigureAwait(false));
+        await RunWhileAsync(
+            call, answer, () => signIn.NameOf(call.Context.Request) is null ? throw signIn.RefuseStranger(call.Context) : RequireOwnAsync(call))
+            .ConfigureAwait(false);
+        return true;
+    }
+
+    /// <param name="require">Throws once the sender may no longer make the request.</param>
+    private async Task RunWhileAsync(RouteCall call, Func<RouteCall, Task> answer, Func<Task> require)
+    {
         var answering = answer(call);
         try
         {
@@ -36,27 +61,23 @@ internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, Refusa
             while (!answering.IsCompleted && !call.Route.IsChange(call))
             {
                 await answering.WaitAsync(s_period, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await (answering.IsCompleted ? Task.CompletedTask : RequireAsync(call, person)).ConfigureAwait(false);
+                await (answering.IsCompleted ? Task.CompletedTask : require()).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            context.Abort();
+            call.Context.Abort();
         }
 
         await answering.ConfigureAwait(false);
-        return true;
     }
 
-    /// <summary>For a user with a key, who has the rights of the token or credentials with which the dashboard runs, if any.</summary>
-    public async Task RequireOwnAsync(RouteCall call)
+    private async Task<CallerRights?> RequireOwnAsync(RouteCall call)
     {
         var rights = await nodes.DescribeOwnAsync(call.Cancellation).ConfigureAwait(false);
-        call.Context.Features.Set(rights);
-        if (call.Route.Operation is { } operation && rights?.Operations.Contains(operation) == false)
-        {
-            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(call.By, operation));
-        }
+        return call.Route.Operation is { } operation && rights?.Operations.Contains(operation) == false
+            ? throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(call.By, operation))
+            : rights;
     }
 
     private async Task<PersonVerdict> RequireAsync(RouteCall call, Person person)

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Quicksilver.Model;
 
 /// <summary>Tells a regular file from a pipe, a device or a socket, which the runtime does not.</summary>
@@ -35,6 +37,29 @@ internal static class FileKind
         }
 
         return path.StartsWith("/dev/", StringComparison.Ordinal);
+    }
+
+    /// <summary>Whether a descriptor of Linux or macOS is that of a regular file.</summary>
+    public static bool IsRegular(int descriptor)
+    {
+        const int EmptyPath = 0x1000;
+        var status = new byte[256];
+        bool HasRegularModeAt(int offset) => (BitConverter.ToUInt16(status, offset) & TypeBits) == Regular;
+        if (!OperatingSystem.IsLinux())
+        {
+            // On x64 this entry point fills the older struct stat, which has the inode before the mode.
+            return Libc.StatusOfDescriptor(descriptor, status) == 0 && HasRegularModeAt(RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 8 : 4);
+        }
+
+        try
+        {
+            return Libc.Status(descriptor, Libc.PathOf(""), EmptyPath, WantType, status) == 0 && HasRegularModeAt(ModeOffset);
+        }
+        catch (EntryPointNotFoundException)
+        {
+            // musl before 1.2.5. The link of a pipe or a socket is not a path.
+            return new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget is ['/', ..] target && !IsSpecial(target);
+        }
     }
 
     /// <summary>Whether this is standard output by another name.</summary>

@@ -50,6 +50,10 @@ internal static class Libc
     [DllImport("libc", EntryPoint = "statx")]
     public static extern int Status(int directory, byte[] path, int flags, uint mask, [Out] byte[] status);
 
+    /// <summary>macOS only.</summary>
+    [DllImport("libc", EntryPoint = "fstat")]
+    public static extern int StatusOfDescriptor(int descriptor, [Out] byte[] status);
+
     /// <summary>glibc only.</summary>
     [DllImport("libc", EntryPoint = "mallopt")]
     public static extern int SetMallocOption(int option, int value);

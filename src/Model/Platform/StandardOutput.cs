@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace Quicksilver.Model;
 
@@ -40,6 +41,35 @@ internal sealed class StandardOutput : Stream
         if (output is StandardOutput own && !OperatingSystem.IsWindows())
         {
             new Thread(() => own.WaitForReaderToGo(onGone)) { IsBackground = true, Name = "reader of standard output" }.Start();
+        }
+    }
+
+    /// <summary>
+    /// To be called before a secret is made. Takes all rights to a regular file from other users, and throws <see cref="IOException"/> if it
+    /// cannot. Terminals, pipes and devices keep their modes. On Windows a file has the rights of its directory.
+    /// </summary>
+    public static void MakePrivate(Stream output)
+    {
+        if (OperatingSystem.IsWindows() || output is not StandardOutput own || !FileKind.IsRegular(own._descriptor))
+        {
+            return;
+        }
+
+        using var file = new SafeFileHandle(own._descriptor, ownsHandle: false);
+        var mode = File.GetUnixFileMode(file);
+        var ofOwner = mode & (UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        try
+        {
+            if (mode != ofOwner)
+            {
+                File.SetUnixFileMode(file, ofOwner);
+            }
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException(
+                "This command prints a secret, but other users have access to the file on standard output, and only its owner can change that. "
+                + "Run chmod 600 on the file, and repeat the command.", e);
         }
     }
 

@@ -121,7 +121,7 @@ internal static class CertificateAdvice
         _ => "",
     };
 
-    private static string NewCredentials(string principal, string file) => $"Run 'qs access key {principal} > {file}' as the administrator";
+    private static string NewCredentials(string principal, string file) => $"Run 'qs access key {principal} --output {file}' as the administrator";
 
     private static string JoinWith(HeldCertificate held, string credentials)
     {

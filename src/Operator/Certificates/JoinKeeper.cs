@@ -78,7 +78,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
     private async Task<Credentials> ReadCredentialsAsync(string region, CancellationToken cancellation)
     {
         var (name, principal) = (tls.CredentialsSecret!, $"{CertificateRow.Regions}.{region}");
-        var advice = $"Make them at the hub with 'qs access add {principal} > {region}.key', "
+        var advice = $"Make them at the hub with 'qs access add {principal} --output {region}.key', "
             + $"and run 'kubectl create secret generic {name} --from-file={region}.key' here.";
         if ((await api.FindSecretAsync(name, cancellation))?.Data?.Values.ToList() is not [var bytes])
         {

@@ -25,7 +25,9 @@ internal static class IssuerPlanner
         }
 
         var url = JsonElement.Parse(Base64Url.DecodeFromChars(token().Split('.')[1])).GetProperty("iss").GetString();
-        var keys = keysUrl is { Length: > 0 } ? $" --keys-url {keysUrl}" : IsOfEks(url) ? "" : $" --keys-url {KeysUrl}";
+
+        // The option is always given, or a URL that was removed from the values would stay.
+        var keys = $" --keys-url {(keysUrl is { Length: > 0 } ? keysUrl : IsOfEks(url) ? "none" : KeysUrl)}";
         var line = $"access issuer add {name} {url} --audience quicksilver --regions {string.Join(',', regions.Distinct())}{keys}";
         return new(Key, line) { Key = Key };
     }

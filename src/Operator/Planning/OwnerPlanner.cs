@@ -60,7 +60,7 @@ internal static class OwnerPlanner
             return line;
         }
 
-        line += $" --copies {shards.Copies} --shards {shards.Count}";
-        return shards.Keyspaces.Count == 0 ? line : $"{line} --keyspaces {string.Join(',', shards.Keyspaces)}";
+        // The option is always given, or patterns that were removed from the values would stay.
+        return $"{line} --copies {shards.Copies} --shards {shards.Count} --keyspaces {string.Join(',', shards.Keyspaces.DefaultIfEmpty("*"))}";
     }
 }

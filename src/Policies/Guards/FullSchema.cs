@@ -22,6 +22,9 @@ internal sealed class FullSchema : IValueSchema
     /// <summary>The keywords that check nothing and are not known annotations, with their places; null if there are none.</summary>
     public string? Ignored { get; }
 
+    /// <inheritdoc cref="FullSchemaReader.Unknown"/>
+    public IReadOnlyList<string> Unknown { get; private init; } = [];
+
     /// <summary>Reads a schema. False with all that is not supported. The result is a <see cref="JsonSchema"/> if only that can read the text, or reads it otherwise.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out IValueSchema? schema, [NotNullWhen(false)] out string? problem)
     {
@@ -37,7 +40,7 @@ internal sealed class FullSchema : IValueSchema
             var root = new SchemaPlace(json.RootElement, null, "");
             index.AddRoot(root);
             var node = reader.Read(root);
-            schema = problems.IsEmpty ? new FullSchema(text, node, reader.Ignored.IsEmpty ? null : reader.Ignored.ToString()) : null;
+            schema = problems.IsEmpty ? new FullSchema(text, node, reader.Ignored.IsEmpty ? null : reader.Ignored.ToString()) { Unknown = reader.Unknown } : null;
         }
 
         // No standard says what these schemas mean, so they keep the meaning that feature level 3 gave them.

@@ -34,6 +34,9 @@ internal sealed class FullSchemaReader(SchemaIndex index, SchemaFindings problem
     /// <summary>Keywords that check nothing, although their writer may think so.</summary>
     public SchemaFindings Ignored { get; } = new();
 
+    /// <summary>The names of those of <see cref="Ignored"/> that no draft has.</summary>
+    public List<string> Unknown { get; } = [];
+
     /// <summary>Whether a schema has a keyword or a property twice.</summary>
     public bool HasDuplicates { get; private set; }
 
@@ -115,6 +118,7 @@ internal sealed class FullSchemaReader(SchemaIndex index, SchemaFindings problem
                 if (!FillGeneral(node, keyword) && !FillObject(node, keyword) && !FillArray(node, schema, keyword) && !FillScalar(node, schema, keyword))
                 {
                     Ignored.Add(keyword, "unknown keywords check nothing");
+                    Unknown.Add(keyword.Name);
                 }
             });
         }

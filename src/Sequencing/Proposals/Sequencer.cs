@@ -78,6 +78,12 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
             return await CommitDoubtedAsync(commands, doubted, cancellation).ConfigureAwait(false);
         }
 
+        // After the rights, so that a caller without them learns nothing about the policies.
+        if (Takes && PolicyGate.Judge(commands, _store) is { } mistaken)
+        {
+            return Merge(mistaken, await CommitAsync(Without(mistaken, commands), cancellation).ConfigureAwait(false));
+        }
+
         using var span = Traces.StartBelow(Traces.Sequence)?.SetTag(Traces.CommandsTag, commands.Count);
         var submission = new Submission(commands, commands.Sum(command => (long)command.Length)) { Span = span };
         if (!Takes)

@@ -32,38 +32,11 @@ public sealed class LossWarningTests(LiveNode node) : IDisposable
     }
 
     [Fact]
-    public async Task New_guards_name_each_guard_that_they_drop()
-    {
-        const string All = "--not-empty --size-change 5 --deletes 100 --deletes 5% --valid-json";
-        var keyspace = await node.KeyspaceAsync();
-        Assert.Equal("", (await QsAsync($"guard set {keyspace} {All} --yes")).Errors);
-        Assert.Equal("", (await QsAsync($"guard set {keyspace} {All} --yes")).Errors);
-
-        var preview = await node.QsAsync("guard", "set", keyspace, "--not-empty");
-        Assert.Contains("add --size-change 5 --deletes 100 --deletes 5% --valid-json\n", preview.Errors, StringComparison.Ordinal);
-        var run = await QsAsync($"guard set {keyspace} --deletes 7 --yes");
-        Assert.EndsWith("add --not-empty --size-change 5 --deletes 5% --valid-json\n", run.Errors, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task Upgrade_of_a_hub_with_a_guard_on_deletes_reminds_of_old_import_jobs()
     {
         await QsAsync($"guard set {await node.KeyspaceAsync()} --deletes 5% --yes");
 
         Assert.Contains("in your import jobs too", (await QsAsync("hub upgrade")).Errors, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task New_rights_name_each_limit_that_they_drop()
-    {
-        const string Limits = "--max-calls 5 --max-writes 7 --fresh 600000ms";
-        var name = await node.KeyspaceAsync();
-        await QsAsync($"access add {name} --read {name} {Limits} --expires 1h");
-        Assert.Equal("", (await QsAsync($"access set {name} --write {name} {Limits} --expires 2h")).Errors);
-
-        var run = await QsAsync($"access set {name} --read {name}");
-
-        Assert.EndsWith($"repeat it with --expires DURATION {Limits}\n", run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

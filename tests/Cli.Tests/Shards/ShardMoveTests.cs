@@ -223,8 +223,22 @@ public sealed class ShardMoveTests
         Assert.True(Subscription.TryCreate(["a*", "b"], out var some, out _));
         await RunAsync(Set("eu-0,eu-1") with { Keyspaces = some, IsCacheOnly = true });
         Assert.EndsWith(
-            "'qs region shard set eu --owners eu-0 --copies 1 --shards 8 --keyspaces \"a*,b\" --cache-only'.",
+            ": qs region shard set eu --owners eu-0 --copies 1 --shards 8 --keyspaces 'a*,b' --cache-only",
             await RefusalAsync(new ShardRequest.Leave(Ids("eu-1"))), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Settings_that_are_left_out_keep_their_values()
+    {
+        Assert.True(Subscription.TryCreate(["a*"], out var some, out _));
+        string Layout() => ShardChange.Describe(_region.Row.Table.Current);
+        await RunAsync(new ShardRequest.Update(Ids("eu-0,eu-1"), Copies: 1, Shards: 8, some, IsCacheOnly: true));
+
+        await RunAsync(new ShardRequest.Update(Ids("eu-0,eu-2"), null, null, null, null));
+        Assert.Equal("8 shards of a*, 1 cached copy on eu-0, eu-2", Layout());
+
+        await RunAsync(new ShardRequest.Update(Ids("eu-0,eu-2"), null, null, Subscription.All, IsCacheOnly: false));
+        Assert.Equal("8 shards of all keyspaces, 1 copy on eu-0, eu-2", Layout());
     }
 
     [Fact]

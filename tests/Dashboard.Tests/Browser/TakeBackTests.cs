@@ -167,7 +167,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await company.TrustAsync();
         await company.QsAsync(
             "keyspace create split", "put split row/0010 hidden", "access trust tens --issuer company --claim roles=tens",
-            "access grant tens --read split/row/001 --write split/row/001", "put split row/0011 good", "put split row/0000 good");
+            "access grant tens --read split/row/001 --write split/row/001 --open-prefix", "put split row/0011 good", "put split row/0000 good");
         await ImportAsync("split", 12, "bad");
         var page = await company.SignInAsync(browser, "ivy:tens");
         await page.GoAsync($"/audit?keyspace=split&undo={await LastRevisionAsync(page, "split")}");
@@ -184,7 +184,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await company.TrustAsync();
         await company.QsAsync(
             "keyspace create tail", "access trust tail --issuer company --claim roles=tail",
-            "access grant tail --audit --read tail/row/009 --write tail/row/009");
+            "access grant tail --audit --read tail/row/009 --write tail/row/009 --open-prefix");
         await ImportAsync("tail", 100, "bad");
         var page = await company.SignInAsync(browser, "jo:tail");
         await page.GoAsync("/audit?keyspace=tail");

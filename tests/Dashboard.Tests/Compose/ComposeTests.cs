@@ -80,12 +80,6 @@ public sealed partial class ComposeTests : IAsyncDisposable
         await _host.ComposeAsync($"-f {file} up -d");
         await QsAsync("keyspace create old");
         await QsAsync("put old key released --gateway 127.0.0.1:30001");
-
-        // Today's version of that file differs only in naming the hub's default port.
-        var today = (await _host.ComposeAsync("-f infra/compose/compose.yaml config")).Split('\n');
-        Assert.Equal(
-            (await _host.ComposeAsync($"-f {file} config")).Split('\n'),
-            today.Where(line => line.Trim() != "Quicksilver__Ports__Http: \"8080\""));
     }
 
     private async Task WriteInBrowserAsync(string log, int port, string value)

@@ -128,7 +128,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
             ("--to 15m", $"--to {_beforeChange} --yes"), ("copy staging", "copy routes"),
             ("push flags", "push routes"), ("undelete flags", "undelete gone"), (" checkout.key", $" {KeyId.Of("none")}"),
         ];
-        var line = names.Aggregate(verb.Examples[0].Split(" > ")[0], (text, name) => text.Replace(name.Written, name.Used));
+        var line = names.Aggregate(verb.Examples[0].Split([" > ", " --output "], StringSplitOptions.None)[0], (text, name) => text.Replace(name.Written, name.Used));
         Assert.DoesNotMatch(@"://(?!127\.0\.0\.1)| 10\.\d", line);
         string[] identity = rights is null
             ? ["--gateway", cluster.Live.Gateway("hub"), "--certificate", cluster.Certificate]

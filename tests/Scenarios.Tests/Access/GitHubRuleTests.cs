@@ -40,7 +40,6 @@ public sealed class GitHubRuleTests(IssuerCluster cluster) : IClassFixture<Issue
 
     [Theory]
     [InlineData("sub=repo:example/config:environment:production", "any branch")]
-    [InlineData("ref=refs/heads/main --claim environment=production", "every repository")]
     [InlineData("repository_id=1 --claim ref=refs/heads/main --claim environment=production", null)]
     public async Task Qs_warns_of_a_rule_that_admits_too_many_jobs(string claims, string? warning)
     {

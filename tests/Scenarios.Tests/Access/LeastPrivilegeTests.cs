@@ -165,7 +165,7 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
         await AdminAsync("keyspace create guarded");
         await AdminAsync("guard set guarded --not-empty --yes");
         await AddAsync("manager", "--manage *");
-        await AddAsync("keeper", "--manage guarded --write quicksilver.guards");
+        await AddAsync("keeper", "--manage guarded --read quicksilver.guards --write quicksilver.guards");
         Assert.Contains("'*' does not include it", (await AsAsync("manager", "keyspace delete quicksilver.guards")).Errors, StringComparison.Ordinal);
         OutputOf(await AsAsync("keeper", "guard set guarded --valid-json --yes"));
 

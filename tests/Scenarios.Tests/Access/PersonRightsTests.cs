@@ -88,7 +88,7 @@ public sealed class PersonRightsTests(IssuerCluster cluster) : IClassFixture<Iss
             await cluster.RunAsync($"put past {line}");
         }
 
-        await cluster.QsAsync("access grant team --read past/new");
+        await cluster.QsAsync("access grant team --read past/new --open-prefix");
         Assert.Contains("first", await AsAsync(ada, "history past own"));
         Assert.DoesNotContain("hidden", await AsAsync(ada, "history past new"));
     }

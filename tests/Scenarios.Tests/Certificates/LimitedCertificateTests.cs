@@ -108,17 +108,20 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
     }
 
     [Fact]
-    public async Task New_guards_of_a_principal_that_cannot_read_the_old_ones_come_with_a_warning()
+    public async Task Principal_that_cannot_read_guards_sets_only_the_first_ones()
     {
         await limited.QsAsync("keyspace", "create", "guarded");
-        await limited.QsAsync("guard", "set", "guarded", "--deletes", "10%", "--yes");
         var credentials = await limited.QsAsync("access", "add", "keeper", "--manage", "guarded", "--write", "quicksilver.guards");
         await File.WriteAllTextAsync(limited.PathOf("keeper.key"), credentials);
+        await limited.QsAsync("guard", "set", "elsewhere", "--not-empty", "--yes");
         await limited.Cluster.LevelAsync("us", Stop);
+        var key = limited.PathOf("keeper.key");
+        await AssertQsAsync(0, "--credentials", key, "guard", "set", "guarded", "--deletes", "10%", "--yes");
 
-        var said = await AssertQsAsync(0, "--credentials", limited.PathOf("keeper.key"), "guard", "set", "guarded", "--not-empty", "--yes");
+        var said = await AssertQsAsync(ExitCodes.Error, "--credentials", key, "guard", "set", "guarded", "--not-empty", "--yes");
 
-        Assert.Contains("replaces all guards of guarded", said, StringComparison.Ordinal);
+        Assert.Contains("needs the right --read quicksilver.guards", said, StringComparison.Ordinal);
+        Assert.Contains("guarded\n  deletes 10%\n", await limited.QsAsync("guard", "list"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -204,7 +207,7 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
     public async Task An_embedded_replica_gets_only_its_keyspaces_and_stops_when_it_loses_the_right()
     {
         limited.AddApplication("edge");
-        await limited.QsAsync("access", "add", "edge", "--read", "flags", "--write", "flags/edge");
+        await limited.QsAsync("access", "add", "edge", "--read", "flags", "--write", "flags/edge", "--open-prefix");
         await limited.Cluster.LevelAsync("us", Stop);
         QuicksilverReplica Create(string name, params string[] keyspaces)
         {

@@ -27,7 +27,7 @@ public sealed class LoggedHttpTests(LimitedCluster limited) : IClassFixture<Limi
         foreach (var (index, request) in s_requests.Index())
         {
             limited.AddApplication($"job{index}");
-            await limited.QsAsync("access", "add", $"job{index}", "--read", "flags/k");
+            await limited.QsAsync("access", "add", $"job{index}", "--read", "flags/k", "--open-prefix");
             var client = HubHttp.Open(limited.TransportOf($"job{index}").ForClient(_ => null));
             using var response = await SendAsync(client, request);
             Assert.Equal((request, HttpStatusCode.OK), (request, response.StatusCode));

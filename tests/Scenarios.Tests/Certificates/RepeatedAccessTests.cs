@@ -32,8 +32,8 @@ public sealed class RepeatedAccessTests(LimitedCluster limited) : IClassFixture<
     public async Task A_refusal_says_how_to_get_new_credentials_or_other_rights()
     {
         var add = $"access add writer --write flags/own/ --read flags --output {limited.PathOf("lost.key")}";
-        Assert.Matches("'qs access key writer --output writer.key'", (await QsAsync("access add writer")).Errors);
-        await limited.QsAsync(Regex.Match((await QsAsync(add)).Errors, "'qs ([^']+)'").Groups[1].Value.Split(' '));
+        Assert.Matches("run: qs access key writer --output writer.key\n", (await QsAsync("access add writer")).Errors);
+        await limited.QsAsync(Regex.Match((await QsAsync(add)).Errors, "run: qs (.+)").Groups[1].Value.Split(' '));
         Assert.Equal("Nothing was changed.\n", (await QsAsync(add)).Output);
 
         var credentials = Read(limited.PathOf("lost.key"));

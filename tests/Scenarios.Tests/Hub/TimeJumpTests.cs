@@ -72,7 +72,7 @@ public sealed class TimeJumpTests : IAsyncDisposable
         await _cluster.StartAsync(leader, Stop);
         await CheckAsync();
         await Assert.ThrowsAsync<QuicksilverException>(async () => await flags.History.FindRevisionAsync(beforeJump, Stop));
-        Assert.Contains("corrections", (await QsAsync("keyspace delete quicksilver.rollouts", null)).Errors, StringComparison.Ordinal);
+        Assert.Contains("cannot be deleted", (await QsAsync("keyspace delete quicksilver.rollouts", null)).Errors, StringComparison.Ordinal);
         await QsAsync($"backup {_directory.Sub("across")}");
         Assert.Equal(revision, BackupReader.CheckRestore(new BackupDirectory(_directory.Sub("across")), null, beforeJump, Stop)[^1].Revision);
         Assert.Contains("'over' has expired", (await QsAsync($"undo flags over --to {revision} --yes")).Errors, StringComparison.Ordinal);

@@ -65,8 +65,8 @@ public sealed class GuardTests(SharedCluster shared)
         await QsAsync(0, "hub", "guard", "set", Name, "--schema", directory.Sub("schema"), "--yes");
         Assert.Contains("the value of 'k' breaks the schema: must be object", (await QsAsync(7, "hub", "put", Name, "k", "[]")).Errors, StringComparison.Ordinal);
 
-        await File.WriteAllTextAsync(directory.Sub("schema"), """{ "x-team": "shop", "uniqueItems": true, "maxitems": 1 }""", Stop);
-        Assert.Contains("check nothing (at #/maxitems)", (await QsAsync(0, "hub", "guard", "set", Name, "--schema", directory.Sub("schema"), "--yes")).Errors, StringComparison.Ordinal);
+        await File.WriteAllTextAsync(directory.Sub("schema"), """{ "x-team": "shop", "uniqueItems": true, "widget": 1 }""", Stop);
+        Assert.Contains("check nothing (at #/widget)", (await QsAsync(0, "hub", "guard", "set", Name, "--schema", directory.Sub("schema"), "--yes")).Errors, StringComparison.Ordinal);
         Assert.Contains("at /1: must differ from item 0", (await QsAsync(7, "hub", "put", Name, "k", "[1,1]")).Errors, StringComparison.Ordinal);
 
         await QsAsync(0, "us", "guard", "remove", Name);

@@ -80,7 +80,9 @@ public sealed class ProviderRuleTests(IssuerCluster cluster) : IClassFixture<Iss
     {
         var (provider, issuer) = (ImitatedProvider.All[name], cluster.Issuer);
         issuer.Fault = context => context.Request.Path == "/keys" ? null : provider.AnswerAsync(context, issuer);
-        await cluster.RunAsync($"access issuer add idp {issuer.Url} --audience {TestIssuer.Audience} --ca {issuer.AuthorityFile} {provider.Options}".Trim());
+        var add = $"access issuer add idp {issuer.Url} --audience {TestIssuer.Audience} --ca {issuer.AuthorityFile}";
+        await cluster.RunAsync($"{add} --name-claim sub --redirect-uri none --scope none --public-secret none --no-device-flow false");
+        await cluster.RunAsync($"{add} {provider.Options}".Trim());
         await cluster.QsAsync("access trust product --issuer idp --claim sub=ada");
         return $"login 127.0.0.1:{cluster.Live.HttpPort("eu")} --authorities {cluster.Authorities}";
     }

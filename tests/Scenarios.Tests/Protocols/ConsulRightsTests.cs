@@ -41,7 +41,7 @@ public sealed class ConsulRightsTests(AuditedCluster secured) : IAsyncLifetime
         return run.Output.Trim();
     }
 
-    private static string Reading(IEnumerable<string> prefixes) => string.Join(' ', prefixes.Select(prefix => $"--read routes/{prefix}"));
+    private static string Reading(IEnumerable<string> prefixes) => string.Join(' ', prefixes.Select(prefix => $"--read routes/{prefix}").Append("--open-prefix"));
 
     private async Task<string> AddAsync(string principal, params string[] prefixes)
     {

@@ -13,7 +13,7 @@ public sealed class KillSwitchRightsTests(AuditedCluster secured)
         await AdminAsync("keyspace create brakes");
         await AdminAsync("put brakes f on");
         await AdminAsync("rollout set brakes --ring - --bake 1h --quiet 60");
-        var credentials = await AdminAsync("access add braker --read brakes/f --write brakes/f");
+        var credentials = await AdminAsync("access add braker --read brakes/f --write brakes/f --open-prefix");
         await File.WriteAllTextAsync(secured.PathOf("braker"), credentials, TestContext.Current.CancellationToken);
 
         await SwitchOffAsync(ExitCodes.Error, "Nothing was changed", "on\non\n");
