@@ -50,7 +50,7 @@ public static class KeyspaceJsonExtensions
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(type);
-        return keyspace.PutAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, type), options, cancellation);
+        return keyspace.PutAsync(key, TypedJson<T>.For(type).Write(value), options, cancellation);
     }
 
     /// <inheritdoc cref="UpdateJsonAsync{T}(IKeyspace, Key, Func{T, T}, JsonTypeInfo{T}, WriteOptions, CancellationToken)"/>
@@ -62,8 +62,8 @@ public static class KeyspaceJsonExtensions
     /// <summary>
     /// Reads a key, computes its new value, and writes that if the key has not changed since; else it starts again. Returns what it wrote. After 32 conflicts it fails
     /// with Overloaded, and nothing was changed. A write of unknown outcome is thrown and never repeated, because the update could take effect twice. The key keeps
-    /// its metadata unless the options have some; like any put, the update ends an expiry unless the options have a time to live. JSON properties that
-    /// <typeparamref name="T"/> does not have are lost. The options cannot have a condition or an operation ID. <paramref name="update"/> gets the default of
+    /// what it keeps with <c>EditJsonAsync</c>, which refuses the same changes. Unlike an edit, an update also writes null or an equal value.
+    /// The options cannot have a condition or an operation ID. <paramref name="update"/> gets the default of
     /// <typeparamref name="T"/> if the key does not exist, and may be called several times.
     /// </summary>
     public static async ValueTask<JsonEntry<T>> UpdateJsonAsync<T>(
@@ -72,11 +72,8 @@ public static class KeyspaceJsonExtensions
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(update);
         ArgumentNullException.ThrowIfNull(type);
-        T? value = default;
-        var (revision, _) = await KeyUpdate.RunAsync(keyspace, key, Compute, isEdit: false, options, cancellation).ConfigureAwait(false);
-        return new(value, revision);
-
-        byte[] Compute(Entry? entry) => JsonSerializer.SerializeToUtf8Bytes(value = update(entry is null ? default : Parse(key, entry, type)), type);
+        var edit = await ChangeAsync(keyspace, key, update, type, mayDecline: false, options, cancellation).ConfigureAwait(false);
+        return new(edit.Value, edit.Revision);
     }
 
     /// <inheritdoc cref="EditJsonAsync{T}(IKeyspace, Key, Func{T, T}, JsonTypeInfo{T}, WriteOptions, CancellationToken)"/>
@@ -102,9 +99,16 @@ public static class KeyspaceJsonExtensions
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(edit);
         ArgumentNullException.ThrowIfNull(type);
+        return await ChangeAsync(keyspace, key, edit, type, mayDecline: true, options, cancellation).ConfigureAwait(false);
+    }
+
+    /// <param name="mayDecline">True if nothing is written for null, or for a value that equals the stored one.</param>
+    private static async ValueTask<JsonEdit<T>> ChangeAsync<T>(
+        IKeyspace keyspace, Key key, Func<T?, T?> change, JsonTypeInfo<T> type, bool mayDecline, WriteOptions? options,
+        CancellationToken cancellation)
+    {
         T? value = default;
-        var (revision, isChanged) =
-            await KeyUpdate.RunAsync(keyspace, key, Compute, isEdit: true, options, cancellation).ConfigureAwait(false);
+        var (revision, isChanged) = await KeyUpdate.RunAsync(keyspace, key, Compute, options, cancellation).ConfigureAwait(false);
         return new(isChanged, value, revision);
 
         byte[]? Compute(Entry? entry)
@@ -112,8 +116,9 @@ public static class KeyspaceJsonExtensions
             value = entry is null ? default : Parse(key, entry, type);
 
             // Before the call, because the function may change its argument.
-            var before = entry is null ? null : JsonSerializer.SerializeToUtf8Bytes(value!, type);
-            if (edit(value) is not { } edited)
+            var before = entry is null ? null : TypedJson<T>.For(type).Write(value!);
+            var edited = change(value);
+            if (edited is null && mayDecline)
             {
                 value = entry is null ? default : Parse(key, entry, type);
                 return null;
@@ -122,12 +127,12 @@ public static class KeyspaceJsonExtensions
             value = edited;
             if (entry is null)
             {
-                return new CheckedEdit<T>(type).Create(edited);
+                return new CheckedEdit<T>(type).Create(edited!);
             }
 
-            var merged = new CheckedEdit<T>(type).Change(entry.Value.Span, before, edited);
+            var merged = new CheckedEdit<T>(type).Change(entry.Value.Span, before, edited!);
             var setsMore = options is { TimeToLive: not null } or { Metadata.IsEmpty: false };
-            return merged is null && setsMore ? entry.Value.ToArray() : merged;
+            return merged is null && (setsMore || !mayDecline) ? entry.Value.ToArray() : merged;
         }
     }
 

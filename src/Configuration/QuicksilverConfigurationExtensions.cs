@@ -47,24 +47,25 @@ public static class QuicksilverConfigurationExtensions
                 source.Plan.Host.Readers = HostReaders.Of(context);
                 settings.Add(source);
             })
-            .ConfigureServices((_, services) =>
+            .ConfigureServices((context, services) =>
             {
-                HostedSource.Prepare(services, source!.Plan);
+                source!.Provider!.Earlier.Root = context.Configuration as IConfigurationRoot;
+                HostedSource.Prepare(services, source.Plan);
                 HostedSource.Add(services, source.Plan, () => source.Follower!);
             });
     }
 
-    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before.</summary>
+    /// <summary>Adds the settings to an application without a host. The connection string is taken from the sources that were added before.</summary>
     /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
     public static IConfigurationBuilder AddQuicksilverConfiguration(this IConfigurationBuilder builder, string keyspace, params string[] prefixes) =>
         builder.AddQuicksilverConfiguration(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
 
-    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before, unless the options have one.</summary>
+    /// <summary>Adds the settings to an application without a host. The connection string is taken from the sources that were added before, unless the options have one.</summary>
     public static IConfigurationBuilder AddQuicksilverConfiguration(
         this IConfigurationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        UnboundSources.WarnInHosts();
+        UnboundSources.RefuseInHosts();
         return builder.Add(Create(builder, keyspace, configure));
     }
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -111,19 +110,31 @@ public sealed class RegistrationTests
         await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());
     }
 
-    [Fact]
-    public void A_second_registration_configures_the_client_or_is_reported()
+    [Theory]
+    [InlineData("http://127.0.0.1:2,http://127.0.0.1:1", true)]
+    [InlineData("http://127.0.0.1:3", false)]
+    [InlineData("none", false)]
+    public async Task A_second_registration_with_other_addresses_stops_the_start(string second, bool starts)
     {
-        using var log = new LogLines();
+        var builder = NewBuilder("ConnectionStrings:quicksilver=Endpoint=http://127.0.0.1:1,http://127.0.0.1:2");
+        builder.Services.AddQuicksilverClient().AddQuicksilverClient(options => options.ConnectionString = second);
+        using var host = builder.Build();
+
+        var failure = await Record.ExceptionAsync(() => host.StartAsync(TestContext.Current.CancellationToken));
+
+        Assert.Equal(starts ? null : true, failure?.Message.Contains("AddKeyedQuicksilverClient", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_second_registration_configures_the_client()
+    {
         var builder = NewBuilder(None, "ConnectionStrings:other=none");
-        builder.Logging.AddProvider(log);
         builder.Services.AddQuicksilverClient(null).AddQuicksilverClient(options => options.MergeReads = false);
         builder.AddKeyedQuicksilverClient("other");
         builder.AddKeyedQuicksilverClient("other", options => options.MergeReads = false);
         using var services = builder.Services.BuildServiceProvider();
 
-        Assert.True(((QuicksilverClient)services.GetRequiredService<IQuicksilverClient>()).MergesReads);
-        Assert.True(log.Has("its options are ignored"));
+        Assert.False(((QuicksilverClient)services.GetRequiredService<IQuicksilverClient>()).MergesReads);
         Assert.False(((QuicksilverClient)services.GetRequiredKeyedService<IQuicksilverClient>("other")).MergesReads);
     }
 

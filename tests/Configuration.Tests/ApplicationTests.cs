@@ -102,9 +102,9 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     }
 
     [Fact]
-    public async Task Connection_string_that_cannot_be_seen_in_time_fails_a_test_and_is_logged_elsewhere()
+    public async Task Connection_string_that_cannot_be_seen_in_time_stops_the_start_if_its_addresses_differ()
     {
-        var json = Encoding.UTF8.GetBytes($$"""{ "{{Key}}": "Endpoint={{server.ConnectionString}}" }""");
+        var json = Encoding.UTF8.GetBytes($$"""{ "{{Key}}": "http://127.0.0.1:1" }""");
         var log = new ConcurrentQueue<string>();
         await using var factory = Shop(server.ConnectionString, settings => settings.AddJsonStream(new MemoryStream(json)))
             .WithWebHostBuilder(host => host.ConfigureLogging(logging => logging.AddProvider(new App.Lines(log))));
@@ -113,10 +113,11 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         Assert.ThrowsAny<InvalidOperationException>(() => factory.CreateClient());
         Assert.Contains(log, line => line.Contains("Set it with UseSetting"));
 
-        using var app = new App(
+        App Start(string later) => new(
             server.ConnectionString,
-            builder => builder.AddQuicksilverConfiguration("shop", Patient).Configuration.AddJsonStream(new MemoryStream(json)));
-        Assert.Contains("later connection string is ignored", app.Log);
+            builder => builder.AddQuicksilverConfiguration("shop", Patient).Configuration.AddInMemoryCollection([new(Key, later)]));
+        Start($"Endpoint={server.ConnectionString}").Dispose();
+        Assert.Contains("other addresses", Assert.Throws<InvalidOperationException>(() => Start("http://127.0.0.1:1")).Message);
     }
 
     [Fact]
@@ -128,7 +129,7 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         other.Start();
         using var host = new HostBuilder()
             .ConfigureAppConfiguration(settings => settings.AddInMemoryCollection([new(Key, $"http://{other.LocalEndpoint}")]))
-            .ConfigureAppConfiguration(settings => settings.AddQuicksilverConfiguration("shop", Patient))
+            .AddQuicksilverConfiguration("shop", Patient)
             .ConfigureAppConfiguration(settings => settings.AddInMemoryCollection([new(Key, server.ConnectionString)]))
             .Build();
         await server.SeedAsync("shop", [new("Builder", "seen")], Stop);

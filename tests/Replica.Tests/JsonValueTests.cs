@@ -89,7 +89,8 @@ public sealed class JsonValueTests : IDisposable
             return -1;
         }
 
-        var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await _flags.UpdateJsonAsync<int>("k", Lose, cancellation: Stop));
+        var hasty = _node.Connect(time: new ShortPauses()).Keyspace("flags");
+        var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await hasty.UpdateJsonAsync<int>("k", Lose, cancellation: Stop));
         Assert.Equal((QuicksilverErrorCode.Overloaded, WriteOutcome.NotCommitted, "32"), (e.Code, e.Outcome, _hub.Get("k")));
         await Assert.ThrowsAsync<ArgumentException>(async () => await _flags.UpdateJsonAsync<int>("k", Lose, new() { IfAbsent = true }, Stop));
     }
@@ -106,6 +107,13 @@ public sealed class JsonValueTests : IDisposable
         var e = await Assert.ThrowsAsync<QuicksilverException>(
             async () => await _flags.UpdateJsonAsync<int>("k", old => old + ++attempts, new() { Deadline = TimeSpan.FromSeconds(1) }, Stop));
         Assert.Equal((WriteOutcome.Unknown, 1, "1"), (e.Outcome, attempts, _hub.Get("k")));
+    }
+
+    /// <summary>Skips the pauses after conflicts, which are shorter than the deadline of a call.</summary>
+    private sealed class ShortPauses : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero && dueTime.TotalSeconds < 2.1 ? TimeSpan.Zero : dueTime, period);
     }
 }
 

@@ -28,8 +28,9 @@ internal sealed class SteeredNode(NodeStore store) : INodeCalls, ILink, IHubRead
 
     public LinkSession? Current => new(this, new("", "", NodeId.Parse("n-0"), RegionName.Parse("eu"), NodeRole.Hub, []), "test", CancellationToken.None);
 
-    public QuicksilverClient Connect(string? principal = null) => new(
-        this, new QuicksilverClientOptions { MergeCommits = false, MergeReads = false }, TimeProvider.System, session: new(TimeProvider.System) { OnBehalf = principal });
+    public QuicksilverClient Connect(string? principal = null, TimeProvider? time = null) => new(
+        this, new QuicksilverClientOptions { MergeCommits = false, MergeReads = false }, time ?? TimeProvider.System,
+        session: new(TimeProvider.System) { OnBehalf = principal });
 
     private static NodeContext ContextOf(NodeStore of) =>
         new(NodeId.Parse("n-0"), NodeRole.Hub, RegionName.Parse("eu"), "eu:1", [], of, new HubLogClock(of, () => true, new FakeTimeProvider()));

@@ -18,10 +18,12 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
 {
     private readonly List<Action<QuicksilverClientOptions>> _steps = [];
 
+    /// <summary>Of further calls without the configuration. They may repeat the client's addresses, and must not name others.</summary>
+    private readonly List<Action<QuicksilverClientOptions>> _repeats = [];
+
     /// <summary>The options of each container, by one of its singletons. A keyed service would not work in every container.</summary>
     private readonly ConditionalWeakTable<ReportingHost, QuicksilverClientOptions> _options = [];
     private ServiceDescriptor? _descriptor;
-    private bool _ignoresOptions;
 
     /// <summary>Null if only the overload of version 0.5 was called, which reads no section and has no health check.</summary>
     private IConfiguration? _configuration;
@@ -51,14 +53,9 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
             registration.AddHealthCheck();
         }
 
-        if (existing is not null && registration._configuration is null)
+        if (configure is not null)
         {
-            // Released programs rely on the first call.
-            registration._ignoresOptions |= configure is not null;
-        }
-        else if (configure is not null)
-        {
-            registration._steps.Add(configure);
+            (existing is not null && registration._configuration is null ? registration._repeats : registration._steps).Add(configure);
         }
     }
 
@@ -103,11 +100,6 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         var options = _configuration is null ? ReadOptions(provider) : OptionsIn(provider);
         var loggers = provider.GetRequiredService<ILoggerFactory>();
         var logger = loggers.CreateLogger<QuicksilverClient>();
-        if (_ignoresOptions)
-        {
-            LogSecondRegistration(logger);
-        }
-
         if (options is { ConnectionString: null, Gateways: [] })
         {
             LogDefaultGateway(logger, options.ToLinkOptions().Gateways[0]);
@@ -116,10 +108,10 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         return new(options, provider.GetRequiredService<TimeProvider>(), loggers);
     }
 
-    /// <summary>A client that was added without the configuration may get its settings later, or never be used.</summary>
+    /// <summary>A client that was added without the configuration may get its settings later, or never be used. Two calls must agree.</summary>
     private void Check(IServiceProvider provider)
     {
-        if (IsInUse && _configuration is not null)
+        if (IsInUse && (_configuration is not null || _repeats.Count > 0))
         {
             Resolve(provider, key);
         }
@@ -144,6 +136,7 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
                 options.ConnectionString ??= connection;
             }
 
+            _repeats.ForEach(step => Repeat(step, options));
             return options;
         }
 
@@ -162,15 +155,35 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
             options.ConnectionString = null;
         }
 
+        _repeats.ForEach(step => Repeat(step, options));
         return options;
     }
+
+    private static void Repeat(Action<QuicksilverClientOptions> step, QuicksilverClientOptions options)
+    {
+        var (connection, gateways, first) = (options.ConnectionString, options.Gateways.ToList(), AddressesOf(options));
+        options.ConnectionString = null;
+        options.Gateways.Clear();
+        step(options);
+        if (options is not { ConnectionString: null, Gateways: [] } && AddressesOf(options) is var later && later != first)
+        {
+            throw new InvalidOperationException(
+                $"AddQuicksilverClient was called for {first}, and again for {later}. Remove one of the addresses. "
+                + "For a second cluster, call AddKeyedQuicksilverClient.");
+        }
+
+        options.ConnectionString = connection;
+        options.Gateways.Clear();
+        gateways.ForEach(options.Gateways.Add);
+    }
+
+    private static string AddressesOf(QuicksilverClientOptions options) => ClientAddresses.Resolve(options) is { HasNoCluster: false } resolved
+        ? string.Join(',', resolved.ToLinkOptions().Gateways.Select(address => address.ToLowerInvariant()).Distinct().Order(StringComparer.Ordinal))
+        : ConnectionSettings.None;
 
     /// <summary>Lets <c>services.Configure</c> set options that need other services, such as a token callback.</summary>
     private void ApplyOptionsPattern(IServiceProvider provider, QuicksilverClientOptions options) =>
         new StartedFactory(options, provider).Create(key ?? Options.DefaultName);
-
-    [LoggerMessage(20, LogLevel.Warning, "AddQuicksilverClient was called again, and its options are ignored. For a second cluster, call AddKeyedQuicksilverClient")]
-    private static partial void LogSecondRegistration(ILogger logger);
 
     [LoggerMessage(21, LogLevel.Warning, "The client has no address, and uses the development cluster at {Gateway}. Set ConnectionStrings:quicksilver, or a list of Gateways")]
     private static partial void LogDefaultGateway(ILogger logger, string gateway);

@@ -70,10 +70,14 @@ internal static class ClientSettings
             ? configuration![key]
             : providers.Select(provider => provider.TryGet(key, out var value) ? value : null).LastOrDefault(value => value is not null);
 
-        var own =
-            from section in (string[])["ConnectionStrings", "Quicksilver"]
-            from setting in configuration?.GetSection(section).AsEnumerable() ?? []
-            select KeyValuePair.Create(setting.Key, OwnValue(setting.Key));
+        // The whole configuration does not list the items that an array of a keyspace hides.
+        IEnumerable<string> OwnChildren(string path) => providers is null
+            ? configuration!.GetSection(path).GetChildren().Select(child => child.Key)
+            : providers.SelectMany(provider => provider.GetChildKeys([], path)).Distinct(StringComparer.OrdinalIgnoreCase);
+        IEnumerable<string> OwnPaths(string path) => OwnChildren(path).SelectMany(child => OwnPaths($"{path}:{child}")).Prepend(path);
+
+        string[] sections = configuration is null ? [] : ["ConnectionStrings", "Quicksilver"];
+        var own = sections.SelectMany(OwnPaths).Select(path => KeyValuePair.Create(path, OwnValue(path)));
         return new ConfigurationBuilder().AddInMemoryCollection(own.Where(setting => setting.Value is not null)).Build();
     }
 

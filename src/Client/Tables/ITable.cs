@@ -30,7 +30,8 @@ public interface ITable<T>
     ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Calls a listener after each later change, on the thread pool, and one call at a time. Changes that arrive during a call are
+    /// Calls a listener after each later change, one call at a time. It runs on the task scheduler of the caller: that of the grain
+    /// if a grain registers it, and otherwise on the thread pool. Changes that arrive during a call are
     /// combined into the next one. If a call throws, that is logged, and its keys come again: with the next change, or
     /// after a growing pause. Dispose of the result to end the calls.
     /// </summary>
@@ -39,6 +40,9 @@ public interface ITable<T>
     /// <inheritdoc cref="OnChange(Action{TableChange{T}})"/>
     IDisposable OnChange(Func<TableChange<T>, Task> listener);
 
-    /// <summary>Returns a token for the next change. Take it before you read <see cref="Current"/>, so that you miss none.</summary>
+    /// <summary>
+    /// Returns a token for the next change. Take it before you read <see cref="Current"/>, so that you miss none. A callback that a
+    /// grain registers runs on the scheduler of that grain.
+    /// </summary>
     IChangeToken GetChangeToken();
 }

@@ -26,7 +26,6 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     private volatile TableState<T>? _state;
     private TaskCompletionSource _nextState = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
-    private volatile bool _hasWarnedOfGrain;
 
     // The watch and the waiters both bring the table further. They write the state, the signals and these under the lock.
     private readonly Lock _gate = new();
@@ -94,7 +93,6 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     public IDisposable OnChange(Action<TableChange<T>> listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
-        WarnIfOfGrain(listener);
         return OnChange(change =>
         {
             listener(change);
@@ -106,14 +104,15 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     public IDisposable OnChange(Func<TableChange<T>, Task> listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
-        WarnIfOfGrain(listener);
-        var (subscription, progress) = (new Subscription(), new TableListener<T>(_state));
-        _ = Detached.Run(() => NotifyAsync(listener, progress, subscription.Ended));
+        var (subscription, progress) = (new TableSubscription(), new TableListener<T>(_state));
+        var scheduler = TaskScheduler.Current;
+        _ = Detached.Run(() => NotifyAsync(change => subscription.RunOn(scheduler, () => listener(change)), progress, subscription.Ended));
         return subscription;
     }
 
     /// <inheritdoc/>
-    public IChangeToken GetChangeToken() => new CancellationChangeToken(Volatile.Read(ref _nextChange).Token);
+    public IChangeToken GetChangeToken() =>
+        new TableChangeToken(e => _logger.CallbackFailed(_follower.Name, e), Volatile.Read(ref _nextChange).Token);
 
     /// <summary>Stops following. Calls of <see cref="WaitForAsync"/> that still wait throw <see cref="ObjectDisposedException"/>.</summary>
     public async ValueTask DisposeAsync()
@@ -175,15 +174,6 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         if (!IsLoaded)
         {
             throw NotLoaded(ended.IsCompleted ? "" : " To wait longer, raise its StartTimeout; to start without it, set Optional.");
-        }
-    }
-
-    private void WarnIfOfGrain(Delegate listener)
-    {
-        if (!_hasWarnedOfGrain && GrainListeners.FindGrain(listener) is { } grain)
-        {
-            _hasWarnedOfGrain = true;
-            _logger.ListenerUsesGrain(_follower.Name, grain);
         }
     }
 
@@ -362,13 +352,4 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
     private QuicksilverException NotLoaded(string advice) =>
         new(QuicksilverErrorCode.Unavailable, $"Table '{_follower.Name}' has not loaded. {Problem}{advice}");
-
-    private sealed class Subscription : IDisposable
-    {
-        private readonly CancellationTokenSource _ended = new();
-
-        public CancellationToken Ended => _ended.Token;
-
-        public void Dispose() => _ended.Cancel();
-    }
 }

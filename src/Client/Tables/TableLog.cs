@@ -24,7 +24,4 @@ internal static partial class TableLog
 
     [LoggerMessage(6, LogLevel.Error, "A callback of a change token of table '{Table}' has thrown, and is not repeated. Correct the callback, or use OnChange")]
     public static partial void CallbackFailed(this ILogger logger, string table, Exception exception);
-
-    [LoggerMessage(7, LogLevel.Warning, "A listener of table '{Table}' uses the grain {Grain} directly, but runs on the thread pool, concurrently with that grain's calls. Keep the grain's reference in a local variable, and let the listener call that")]
-    public static partial void ListenerUsesGrain(this ILogger logger, string table, string grain);
 }

@@ -13,7 +13,7 @@ internal sealed class TableRows<T>(
 {
     private const int BytesOfRow = 64;
 
-    /// <summary>If so many rows fail and none parses, the cause is not a typo.</summary>
+    /// <summary>If so many rows fail and none parses, or all lack a property, the cause is not a typo.</summary>
     private const int ManyRows = 10;
 
     // Measuring after each small row would slow down a load.
@@ -36,7 +36,10 @@ internal sealed class TableRows<T>(
     public string? Mismatch => !_hasParsed && _invalid.Count >= ManyRows && _invalid.First() is var (key, reason)
         ? $"None of its {_invalid.Count} values can be read as {JsonShape.NameOf(typeof(T))}. For example, key '{key}': "
             + $"{reason} Correct the type or the data, or set a Prefix that selects the right keys."
-        : null;
+        : _map.Count >= ManyRows && parser.Census.FindNeverFilled(ManyRows) is { } property
+            ? $"None of its {_map.Count} values has the property {property}. Correct the data, or give that parameter a default value. "
+                + "If it is the key column, import with --keep-key-column."
+            : null;
 
     /// <summary>
     /// Applies the changes of one revision, or one part of a load. Throws <see cref="OutOfMemoryException"/> if they do

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Primitives;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
@@ -11,8 +10,6 @@ namespace Quicksilver.Configuration;
 internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration)
     : IHostedService, IDisposable
 {
-    private IDisposable? _arrayChecks;
-
     /// <summary>To be called before the follower starts.</summary>
     public static void Prepare(IServiceCollection registered, SourcePlan plan)
     {
@@ -52,7 +49,6 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
             .Union(providers.OfType<SettingsProvider>().Select(provider => provider.Follower));
     }
 
-    /// <summary>The connection string was read before the configuration was complete. A later one must not be ignored in silence.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         if (plan.Validators.All.Count > 0)
@@ -61,36 +57,13 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
             follower().ApplyAgain(static () => { });
         }
 
-        if (configuration is IConfigurationRoot root)
-        {
-            var arrays = new MergedArrays(root, plan);
-            _arrayChecks ??= ChangeToken.OnChange(root.GetReloadToken, () => arrays.Check(follower()));
-            arrays.Check(follower());
-        }
-
-        if (plan.Configured is not { } used || ConfiguredConnection.Read(configuration) is not { } final || final == used.Text)
-        {
-            return Task.CompletedTask;
-        }
-
-        if (used.IsOfTestHost)
-        {
-            throw new InvalidOperationException(
-                $"Keyspace '{plan.Keyspace}' was loaded before ConnectionStrings:{ConnectionSettings.Name} got its final value, "
-                + "so the test would use another cluster. Set it with UseSetting.");
-        }
-
-        plan.Logger.ConnectionStringIgnored(plan.Keyspace, string.Join<Uri>(", ", plan.Connection.Endpoints));
+        plan.ThrowIfRedirected(ConfiguredConnection.Read(configuration));
         return Task.CompletedTask;
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        _arrayChecks?.Dispose();
-        follower().Dispose();
-    }
+    public void Dispose() => follower().Dispose();
 
     private static IEnumerable<SourcePlan> PlansOf(IServiceCollection registered) => registered
         .Where(service => service.ServiceType == typeof(Registration))

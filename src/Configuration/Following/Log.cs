@@ -64,13 +64,4 @@ internal static partial class Log
 
     [LoggerMessage(32, LogLevel.Warning, "The feature flag '{Flag}' draws by the attribute '{Attribute}', but was evaluated without it. Give it in WithAttributes or IFlagSegments.ContextOf")]
     public static partial void FlagLacksAttribute(this ILogger logger, string flag, string attribute);
-
-    [LoggerMessage(33, LogLevel.Warning, "The array '{Array}' of keyspace '{Keyspace}' also has '{Setting}' from {Source}, because .NET merges arrays by index. Remove the array from that source")]
-    public static partial void ArrayMerged(this ILogger logger, string array, string keyspace, string setting, string source);
-
-    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored. Add the source that has ConnectionStrings:quicksilver first")]
-    public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
-
-    [LoggerMessage(30, LogLevel.Warning, "Keyspace '{Keyspace}' was added only to the configuration, so the application's validators, health checks and failing requests cannot stop a bad change. Call AddQuicksilverConfiguration on the host's builder instead")]
-    public static partial void NotBoundToHost(this ILogger logger, string keyspace);
 }

@@ -94,6 +94,23 @@ internal sealed record SourcePlan(
             : new(callback, options.Time);
     }
 
+    /// <summary>The connection string is read before the configuration is complete. A later one must name the same nodes.</summary>
+    /// <param name="final">Null if no source has a connection string.</param>
+    public void ThrowIfRedirected(string? final)
+    {
+        if (Configured is not { } used || final is null || final == used.Text
+            || (ConnectionSettings.ParseAny(final) is var later && later.IsNone == Connection.IsNone
+                && later.Endpoints.ToHashSet().SetEquals(Connection.Endpoints)))
+        {
+            return;
+        }
+
+        var endpoints = Connection.IsNone ? ConnectionSettings.None : string.Join<Uri>(", ", Connection.Endpoints);
+        throw new InvalidOperationException(
+            $"Keyspace '{Keyspace}' was added for {endpoints}, but a later source gives ConnectionStrings:{ConnectionSettings.Name} other addresses. "
+            + (used.IsOfTestHost ? "Set it with UseSetting." : "Add that source before the keyspace, or set the keyspace's option ConnectionString."));
+    }
+
     /// <summary>The offset of the longest prefix of a key, or -1.</summary>
     public int LayerOf(string key) => KeyLayers.LayerOf(Prefixes, key);
 }

@@ -20,14 +20,22 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     public static SettingsMap Of(SourcePlan plan, Row[] rows, int capacity, HashSet<string> ignored, List<ReaderFault> faults)
     {
         var settings = new Dictionary<string, (string? Value, Row? Row)>(Math.Max(capacity, rows.Length), StringComparer.OrdinalIgnoreCase);
+        var conflicts = new Dictionary<string, ReaderFault>(StringComparer.OrdinalIgnoreCase);
         Parsed ParsedOf(Row row) => (Parsed)(row.Parsed ??= Parse(plan, row));
         void Set(string path, string? value, Row row)
         {
             if (!settings.TryAdd(path, (value, row)))
             {
-                if (settings[path] is ({ }, { } other) && other != row && ParsedOf(other).Layer == ParsedOf(row).Layer)
+                if (settings[path] is ({ } lost, { } other) && other != row && ParsedOf(other).Layer == ParsedOf(row).Layer)
                 {
                     ignored.Add($"key '{other.Key}' sets '{path}', and so does key '{row.Key}', which wins. Delete one.");
+
+                    // A single key may be meant to override a part of a JSON section.
+                    if (lost != value && ParsedOf(other).Json is null && ParsedOf(row).Json is null)
+                    {
+                        conflicts[path] = new(
+                            $"key {other.Key}", $"Key '{other.Key}' has no effect, because key '{row.Key}' sets '{path}' to another value. Delete one.");
+                    }
                 }
 
                 settings[path] = (value, row);
@@ -68,7 +76,7 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             settings[path] = (value, null);
         }
 
-        return new(settings) { Arrays = arrays };
+        return new(settings) { Arrays = arrays, Conflicts = [.. conflicts.Values] };
     }
 
     private static Parsed Parse(SourcePlan plan, Row row)
@@ -97,25 +105,35 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             return;
         }
 
-        foreach (var path in settings.Keys)
+        foreach (var path in settings.Keys.Where(path => IsInAny(arrays, path)))
         {
-            for (var section = path; section is not null; section = ConfigurationPath.GetParentPath(section))
+            settings.Remove(path);
+        }
+    }
+
+    private static bool IsInAny(HashSet<string> sections, string? path)
+    {
+        for (var section = path; sections.Count > 0 && section is not null; section = ConfigurationPath.GetParentPath(section))
+        {
+            if (sections.Contains(section))
             {
-                if (arrays.Contains(section))
-                {
-                    settings.Remove(path);
-                    break;
-                }
+                return true;
             }
         }
+
+        return false;
     }
 
     public int Count => _settings.Count;
 
-    /// <summary>The sections that are JSON arrays.</summary>
-    public IReadOnlySet<string> Arrays { get; private init; } = new HashSet<string>();
+    /// <summary>One for each setting to which two keys of one prefix give different values.</summary>
+    public ReaderFault[] Conflicts { get; private init; } = [];
 
-    public IEnumerable<string> Paths => _settings.Keys;
+    /// <summary>The sections that are JSON arrays.</summary>
+    private HashSet<string> Arrays { get; init; } = [];
+
+    /// <summary>True for an array, and for all that is below it.</summary>
+    public bool IsInArray(string? path) => IsInAny(Arrays, path);
 
     public bool TryGet(string path, out string? value, out Row? row)
     {
@@ -136,7 +154,7 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             }
         }
 
-        return children.Concat(earlier).Order(ConfigurationKeyComparer.Instance);
+        return children.Concat(IsInArray(section) ? [] : earlier).Order(ConfigurationKeyComparer.Instance);
     }
 
     /// <summary>A setting and all that are below it.</summary>
@@ -145,7 +163,8 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         StringComparer.OrdinalIgnoreCase));
 
     public bool HasSameValues(SettingsMap other) =>
-        Count == other.Count && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);
+        Count == other.Count && Arrays.SetEquals(other.Arrays)
+        && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);
 
     /// <summary>The settings that differ from an earlier map, each with its key. A deleted one has no value, and its former key.</summary>
     public List<SettingChange> ChangesSince(SettingsMap before) =>
@@ -182,5 +201,6 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     public static bool IsWithin(string path, string section) =>
         path.StartsWith(section, StringComparison.OrdinalIgnoreCase) && path.AsSpan(section.Length) is [] or [':', ..];
 
-    public SettingsMap With(string path, string? value) => new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) });
+    public SettingsMap With(string path, string? value) =>
+        new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) }) { Arrays = Arrays, Conflicts = Conflicts };
 }

@@ -40,9 +40,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     // Of the follower's calls: for each refusal of the newest state, whether its validator accepts that state now.
     private readonly List<Func<bool>> _refusals = [];
 
-    public SettingsProvider(SourcePlan plan, SectionCheck[] checks)
+    public SettingsProvider(SourcePlan plan, SectionCheck[] checks, EarlierSources earlier)
     {
-        (_plan, _checks) = (plan, checks);
+        (_plan, _checks, Earlier) = (plan, checks, earlier);
 
         // The overrides count even if no state arrives.
         _map = SettingsMap.Of(plan, [], 0, [], []);
@@ -53,6 +53,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     public SourcePlan Plan => _plan;
 
     public KeyspaceFollower Follower { get; }
+
+    public EarlierSources Earlier { get; }
 
     public SettingsMap Map => _map;
 
@@ -122,7 +124,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
         // A state that the application failed on must not be the one that it starts with later.
         var problem = _reloadFailure ?? _invalid?.FirstOrDefault()?.Text;
-        return new(state.Rows, problem)
+        return new(state.Rows, problem ?? next.Conflicts.FirstOrDefault()?.Text)
         {
             IsCached = problem is null && _rejected.IsEmpty, Faults = FaultsInUse(), Unused = _unused.List(),
         };
@@ -203,7 +205,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
     /// <summary>Includes later rejections. A callback that throws has no cause: it does not get to a second bad value.</summary>
     private IEnumerable<ReaderFault> FaultsInUse() =>
-        _rejected.Select(pair => pair.Value.Fault).Concat(_invalid ?? []).Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
+        _rejected.Select(pair => pair.Value.Fault).Concat(_invalid ?? []).Concat(_map.Conflicts)
+            .Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
 
     public bool Has(string section) => _rejected.ContainsKey(section) || _map.Within(section).Count > 0;
 
@@ -263,14 +266,17 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         if (OwnTrial is { } trial)
         {
             trial.Read.Add(key);
-            return trial.Map.TryGet(key, out value, out _);
+            return trial.Map.TryGet(key, out value, out _) || Hides(trial.Map, key);
         }
 
         // The map is taken first, so that a read of a new value always finds its change.
         var map = _map;
         _unused.OnRead(key);
-        return map.TryGet(key, out value, out _);
+        return map.TryGet(key, out value, out _) || Hides(map, key);
     }
+
+    /// <summary>.NET merges arrays by index, so an item that was removed from the keyspace would come back from appsettings.json.</summary>
+    private bool Hides(SettingsMap map, string key) => map.IsInArray(key) && Earlier.Have(key, this);
 
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
@@ -298,6 +304,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     {
         Follower.Dispose();
         _recheck.Dispose();
+        Earlier.Dispose();
     }
 
     /// <summary>Settings that only one thread sees, while it runs the application's validators.</summary>

@@ -7,27 +7,32 @@ internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : I
 {
     public SourcePlan Plan { get; private set; } = plan;
 
-    /// <summary>Of the provider that was built last.</summary>
-    public KeyspaceFollower? Follower { get; private set; }
+    /// <summary>The one that was built last.</summary>
+    public SettingsProvider? Provider { get; private set; }
 
-    public IConfigurationProvider Build(IConfigurationBuilder builder)
-    {
-        var provider = new SettingsProvider(Plan = PlanIn(builder), checks);
-        Follower = provider.Follower;
-        return provider;
-    }
+    public KeyspaceFollower? Follower => Provider?.Follower;
+
+    public IConfigurationProvider Build(IConfigurationBuilder builder) => Provider = new(Plan = PlanIn(builder), checks, new(builder, this));
 
     /// <summary>
     /// With a <c>Startup</c> class or <c>IHostBuilder</c>, the sources of a test are behind this one in the same builder.
     /// </summary>
     private SourcePlan PlanIn(IConfigurationBuilder builder)
     {
-        if (Plan.Configured is null || builder is IConfiguration || !TestHostPreview.IsFactoryLoaded)
+        // A host checks the connection string when it starts.
+        var isTest = TestHostPreview.IsFactoryLoaded;
+        if (Plan.Configured is null || builder is IConfiguration || (!isTest && Plan.Host.IsExpected))
         {
             return Plan;
         }
 
         var later = ConfiguredConnection.Read(builder.Sources.SkipWhile(source => source != this), builder);
+        if (!isTest)
+        {
+            Plan.ThrowIfRedirected(later);
+            return Plan;
+        }
+
         return later is null ? Plan : Plan with { Connection = ConnectionSettings.Parse(later), Configured = new(later, isOfTestHost: false) };
     }
 }

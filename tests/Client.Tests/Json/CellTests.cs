@@ -29,12 +29,13 @@ public sealed partial class CellTests
         { "Ratio", "\"NaN\"", ["NaN"] },
         { "Time", "\"2026-07-04T20:30:00\"", ["2026-07-04 20:30:00.000", "2026/7/4 20:30", "2026-07-04 8:30:00 PM"] },
         { "Time", "\"2026-07-04T08:30:00.1234567\"", ["2026-07-04 08:30:00.123456789"] },
-        { "Time", "\"2026-07-04T08:30:00Z\"", ["2026-07-04 10:30:00+02", "2026-07-04 08:30:00 UTC"] },
+        { "Time", "\"2026-07-04T08:30:00Z\"", ["2026-07-04 10:30:00+02", "2026-07-04T10:30:00+02:00", "2026-07-04T08:30+00:00", "2026-07-04 08:30:00 UTC"] },
         { "Time", "\"9999-12-31T23:59:59.9999999Z\"", ["infinity"] },
         { "Instant", "\"2026-07-04T08:30:00-03:30\"", ["2026-07-04 08:30:00-03:30", "2026-07-04 08:30:00.000 -0330"] },
         { "Day", "\"2026-07-04\"", ["2026-07-04", "2026-07-04 00:00:00.000", "2026-07-04T00:00:00", "2026/07/04"] },
         { "Clock", "\"20:30:00\"", ["20:30", "20:30:00", "8:30 PM", "20:30:00.0000000"] },
         { "Span", "\"1.12:30:00\"", ["1.12:30:00", "36:30:00", "1 day 12:30:00", "2 days -11:30:00"] },
+        { "Span", "\"00:00:00\"", ["0"] },
         { "Span", "\"-22:00:00\"", ["-22:00:00", "-1 days +02:00:00"] },
         { "Id", "\"0f8fad5b-d9cb-469f-a165-70867728950e\"", ["{0F8FAD5B-D9CB-469F-A165-70867728950E}", "0f8fad5bd9cb469fa16570867728950e"] },
         { "State", "1", ["SoldOut", "sold_out", "SOLD OUT", "sold-out", "1"] },
@@ -60,10 +61,11 @@ public sealed partial class CellTests
         { "Price", ["4,50", "1,234.50", "1.234,50", "$4.50", "45%", "NaN", "1/2"] },
         { "Ratio", ["4,5"] },
         { "Time", ["7/4/2026", "13/4/2026", "04.07.2026", "26-07-05", "2026-02-30", "2026-07-05 08:30:00 CST", "1783153800"] },
-        { "Instant", ["2026-07-05 08:30:00", "2026/07/05"] },
+        { "Instant", ["2026-07-05 08:30:00", "2026/07/05", "2026-07-05T08:30:00", "2026-07-05"] },
         { "Day", ["2026-07-05 08:30:00", "2026-07-05 00:00:00+02"] },
         { "Clock", ["25:00:00", "08:31:00+02"] },
-        { "Span", ["1 mon", "1 year 2 days"] },
+        { "Span", ["1 mon", "1 year 2 days", "45", "-7"] },
+        { "Bytes", ["0xAB", "0x0102030405"] },
         { "State", ["Sold", "Active-", "-Active", "Retired", "Active,SoldOut"] },
         { "Numbers", ["1,2", "{{1},{2}}", """{"a":1}""", "[1],\"flag\":true"] },
     };
@@ -104,8 +106,21 @@ public sealed partial class CellTests
         }
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("NULL")]
+    [InlineData("null")]
+    [InlineData(@"\N")]
+    public void Null_is_invalid_for_each_type_that_is_not_nullable(string cell)
+    {
+        var types = typeof(Row).GetProperties().Select(property => Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType)
+            .Where(type => type != typeof(string) && (type != typeof(byte[]) || cell != ""));
+        var read = typeof(CellTests).GetMethod(nameof(ReadWhole), BindingFlags.NonPublic | BindingFlags.Static)!;
+        Assert.All(types, type => Assert.NotNull(((Reading)read.MakeGenericMethod(type).Invoke(null, [JsonSerializer.Serialize(cell)])!).Error));
+    }
+
     [Fact]
-    public void What_the_serializer_reads_by_itself_is_read_alike()
+    public void What_the_serializer_reads_without_a_guess_is_read_alike()
     {
         var cells = Readable.SelectMany(row => row.Data.Item3).Concat(Unreadable.SelectMany(row => row.Data.Item2))
             .Concat(["2026-07-04T08:30:00+02:00", "30", "1:2", "-0", "1e999", "0xAB", " a"]);
@@ -113,7 +128,15 @@ public sealed partial class CellTests
         {
             Row? plain = null;
             var isRead = Record.Exception(() => plain = JsonSerializer.Deserialize(RowOf(property.Name, cell), s_contracts[0])) is null;
-            if (isRead && (property.Name, cell) != ("Bytes", "0x010203040506070809"))
+            var isGuess = property.Name switch
+            {
+                "Time" => plain?.Time?.Kind == DateTimeKind.Local,
+                "Instant" => !cell.Contains('+', StringComparison.Ordinal),
+                "Span" or "Clock" => !cell.Contains(':', StringComparison.Ordinal),
+                "Bytes" => cell.StartsWith("0x", StringComparison.Ordinal),
+                _ => false,
+            };
+            if (isRead && !isGuess)
             {
                 Assert.Equal(property.GetValue(plain), ReadProperty(property.Name, cell, s_contracts[0]).Value);
             }

@@ -170,7 +170,7 @@ public sealed class CheckedEditTests
 
     private sealed record Pool<T>(T Servers);
 
-    private sealed record Server(string HostName, int Port) : IComparable<Server>
+    private sealed record Server(string HostName, int Port = 0) : IComparable<Server>
     {
         public int CompareTo(Server? other) => string.CompareOrdinal(HostName, other?.HostName);
     }

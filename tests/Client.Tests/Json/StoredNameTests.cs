@@ -72,7 +72,7 @@ public sealed partial class StoredNameTests
     public void A_row_that_counts_as_plain_needs_no_rewriting()
     {
         string[] values = ["1", "0", "-1.0", "7.0", "1e2", "true", "null", "'t'", "'a,}'", @"'\','", "''", "'{1}'", "['1.0']", " 1"];
-        var contract = KeyspaceJsonExtensions.Web<Tuple<string, int?, decimal, bool, int[]>>();
+        var contract = KeyspaceJsonExtensions.Web<Plain>();
         var plain = 0;
         string[] names = ["item1", "item2", "item3", "item4", "item5", "ITEM1", "item_2", "other"];
         Gen.Int[0, names.Length - 1].Select(Gen.Int[0, values.Length - 1]).Array[1, 3].Sample(
@@ -101,14 +101,16 @@ public sealed partial class StoredNameTests
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private sealed record Product(
-        decimal UnitPrice, [property: JsonPropertyName("qty")] int Stock, Dictionary<string, Offer[]>? ByShop,
-        [property: JsonConverter(typeof(ZeroIsTrue))] bool? OwnFlag);
+        Dictionary<string, Offer[]>? ByShop, [property: JsonConverter(typeof(ZeroIsTrue))] bool? OwnFlag,
+        decimal UnitPrice = 0, [property: JsonPropertyName("qty")] int Stock = 0);
 
     [JsonDerivedType(typeof(Sale), "sale")]
     private record Offer
     {
         public required bool IsOpen { get; init; }
     }
+
+    private sealed record Plain(string? Item1, int? Item2, decimal Item3 = 0, bool Item4 = false, int[]? Item5 = null);
 
     private sealed record Sale(int PerCent) : Offer;
 

@@ -27,6 +27,19 @@ public sealed class TypedCallTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    public async Task An_update_keeps_the_expiry_and_the_JSON_that_its_type_lacks()
+    {
+        var keys = await CreateAsync("updated");
+        await keys.PutAsync("key", """{"scope":"read","owner":"ada"}""", new() { TimeToLive = TimeSpan.FromHours(1) });
+        var before = await keys.GetAsync("key");
+
+        await keys.UpdateJsonAsync<ApiKey>("key", old => old! with { Scope = "write" });
+
+        var after = await keys.GetAsync("key");
+        Assert.Equal((before!.ExpiresAt, """{"scope":"write","owner":"ada"}"""), (after!.ExpiresAt, after.Text));
+    }
+
+    [Fact]
     public async Task A_key_expires_although_it_is_edited_all_the_time()
     {
         var keys = await CreateAsync("edited-often");

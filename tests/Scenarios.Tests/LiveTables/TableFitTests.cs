@@ -96,18 +96,42 @@ public sealed class TableFitTests : IDisposable
     }
 
     [Fact]
-    public async Task Each_assumption_of_the_serializer_gets_a_warning()
+    public async Task A_renamed_column_keeps_the_last_values_of_a_running_table_and_stops_a_start()
     {
-        var keys = await CreateAsync(
-            "fit-assumed", 3, """{"item1":"2026-07-04T08:30:00Z","item2":"2026-07-04T08:30:00","item3":"30","item4":"0x01"}""");
+        var keys = await CreateAsync("fit-needed", 20, """{"item1":"4.50"}""");
+        await using var table = await OpenAsync<Tuple<decimal>>(keys);
 
-        await using var table = await OpenAsync<Tuple<DateTimeOffset, DateTimeOffset, TimeSpan, byte[]>>(keys);
+        var state = await FillAsync(keys, table, 20, """{"price":"5"}""");
 
-        Assert.Collection(
-            Warnings,
-            warning => Assert.Matches("Item2 is stored without a time zone", warning),
-            warning => Assert.Matches("Item3 .* as days", warning),
-            warning => Assert.Matches("Item4 .* as Base64", warning));
+        Assert.Equal((4.5m, 20), (state["0"].Item1, state.InvalidKeys.Count));
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => OpenAsync<Tuple<decimal>>(keys));
+        Assert.Matches("lacks the property .*Item1, and has the name 'price'", refusal.Message);
+    }
+
+    [Fact]
+    public async Task Each_kind_of_listener_runs_on_the_scheduler_that_has_registered_it()
+    {
+        var keys = await CreateAsync("fit-scheduler", 1, "1");
+        await using var table = await OpenAsync<int>(keys);
+        var scheduler = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
+        var seen = new ConcurrentQueue<TaskScheduler>();
+        IDisposable[] Register() =>
+        [
+            table.OnChange(_ => seen.Enqueue(TaskScheduler.Current)),
+            table.OnChange(async _ =>
+            {
+                await Task.Yield();
+                seen.Enqueue(TaskScheduler.Current);
+            }),
+            table.GetChangeToken().RegisterChangeCallback(_ => seen.Enqueue(TaskScheduler.Current), null),
+        ];
+        var subscriptions = await Task.Factory.StartNew(Register, Stop, TaskCreationOptions.None, scheduler);
+
+        await keys.PutAsync("apple", "3", cancellation: Stop);
+
+        await Eventually.TrueAsync(() => seen.Count == 3, "three calls", Stop);
+        Assert.All(seen, one => Assert.Same(scheduler, one));
+        Array.ForEach(subscriptions, subscription => subscription.Dispose());
     }
 
     [Fact]
@@ -168,7 +192,7 @@ public sealed class TableFitTests : IDisposable
         public required string Ticket { get; init; }
     }
 
-    private sealed record Product(decimal UnitPrice, string? Note)
+    private sealed record Product(decimal UnitPrice = 0, string? Note = null)
     {
         public int Stock { get; private set; }
 

@@ -21,7 +21,7 @@ internal abstract class CellType(string example)
         var type when type == typeof(Guid) => new GuidCell(),
         var type when type == typeof(Uri) => new UriCell(),
         var type when type == typeof(Version) => new VersionCell(),
-        var type when type == typeof(byte[]) || type == typeof(ReadOnlyMemory<byte>) => new BytesCell(),
+        var type when type == typeof(byte[]) || type == typeof(ReadOnlyMemory<byte>) || type == typeof(Memory<byte>) => new BytesCell(),
         var type when type == typeof(DateTime) => new DateCell(type, "2026-07-04 08:30:00"),
         var type when type == typeof(DateTimeOffset) => new DateCell(type, "2026-07-04 08:30:00+02, with a time zone"),
         var type when type == typeof(DateOnly) => new DateCell(type, "2026-07-04"),
@@ -33,11 +33,14 @@ internal abstract class CellType(string example)
     /// <summary>True if the string or number at a reader is left to the serializer. This runs for each cell.</summary>
     public virtual bool Keeps(ref Utf8JsonReader reader) => reader.TokenType == JsonTokenType.Number;
 
-    /// <summary>
-    /// Says what the serializer assumes about the string at a reader, after the name of its property. Returns null if
-    /// the string has only one meaning.
-    /// </summary>
-    public virtual string? FindAssumption(ref Utf8JsonReader reader) => null;
+    /// <summary>True if the type has values for which <see cref="Respell"/> returns JSON, or throws.</summary>
+    public virtual bool MayRespell => false;
+
+    /// <summary>True if the serializer must not get a text that <see cref="ToJson"/> has not read, because it would guess.</summary>
+    public virtual bool Rejects(string text) => false;
+
+    /// <summary>Returns other JSON for a string that the serializer has written, if that would not read back. Otherwise null.</summary>
+    public virtual string? Respell(ref Utf8JsonReader reader) => null;
 
     /// <summary>Returns null if the text has no meaning for the type, or more than one.</summary>
     /// <param name="text">Has no spaces around it.</param>

@@ -7,13 +7,27 @@ namespace Quicksilver.Client;
 /// <summary>Reads dates that start with the year, for a DateTime, a DateTimeOffset or a DateOnly.</summary>
 internal sealed partial class DateCell(Type type, string example) : CellType(example)
 {
-    public override bool Keeps(ref Utf8JsonReader reader) => base.Keeps(ref reader)
-        || ((type != typeof(DateOnly) || reader.ValueSpan.Length == "2026-07-04".Length) && reader.TryGetDateTime(out _));
+    public override bool MayRespell => type == typeof(DateTime);
 
-    public override string? FindAssumption(ref Utf8JsonReader reader) =>
-        type == typeof(DateTimeOffset) && reader.TryGetDateTime(out var time) && time.Kind == DateTimeKind.Unspecified
-            ? "is stored without a time zone, so each machine assumes its own. Export the time with its offset, or read it as a DateTime."
-            : null;
+    /// <summary>The serializer uses the machine's zone for a DateTime with an offset, and for a DateTimeOffset without one.</summary>
+    public override bool Keeps(ref Utf8JsonReader reader) => base.Keeps(ref reader)
+        || (reader.TryGetDateTime(out var time) && (type == typeof(DateOnly)
+            ? reader.ValueSpan.Length == "2026-07-04".Length
+            : time.Kind != (type == typeof(DateTime) ? DateTimeKind.Local : DateTimeKind.Unspecified)));
+
+    public override bool Rejects(string text) => !CellText.IsNull(text);
+
+    /// <summary>A local time reads back in UTC, so it is written in UTC. The format is that of the serializer.</summary>
+    public override string? Respell(ref Utf8JsonReader reader)
+    {
+        if (!MayRespell || reader.ValueSpan is not [.., (byte)'+' or (byte)'-', _, _, (byte)':', _, _]
+            || !DateTimeOffset.TryParse(CellText.Of(ref reader), CultureInfo.InvariantCulture, out var instant))
+        {
+            return null;
+        }
+
+        return CellText.Quote(instant.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", CultureInfo.InvariantCulture));
+    }
 
     public override string? ToJson(string text)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Text.Json;
 
@@ -39,6 +40,14 @@ internal sealed class UriCell() : CellType("https://shop.example/sale")
     public override bool Keeps(ref Utf8JsonReader reader) =>
         base.Keeps(ref reader) || !CellText.IsNull(CellText.Of(ref reader));
 
+    public override bool MayRespell => true;
+
+    public override bool Rejects(string text) => CellText.IsNull(text);
+
+    public override string? Respell(ref Utf8JsonReader reader) => CellText.IsNull(CellText.Of(ref reader))
+        ? throw new InvalidOperationException("Nothing was written. A Uri that is empty or NULL would read back as null. Write null instead.")
+        : null;
+
     /// <summary>Almost any text is a relative address, so only a path counts as one.</summary>
     public override string? ToJson(string text) =>
         text.StartsWith('/') || Uri.TryCreate(text, UriKind.Absolute, out _) ? CellText.Quote(text) : null;
@@ -50,20 +59,28 @@ internal sealed class BytesCell() : CellType(@"\x01ff or Base64")
     /// <summary>Base64 of up to this length can look like hexadecimal digits by chance.</summary>
     private const int ShortLength = 16;
 
-    public override bool Keeps(ref Utf8JsonReader reader)
-    {
-        var text = reader.ValueSpan;
-        var mayBeExported = text.SequenceEqual("NULL"u8) || (text.Length > ShortLength && text.StartsWith("0x"u8));
-        return base.Keeps(ref reader) || (!mayBeExported && Base64.IsValid(text));
-    }
+    private static readonly SearchValues<byte> s_digits = SearchValues.Create("0123456789ABCDEFabcdef"u8);
 
-    public override string? FindAssumption(ref Utf8JsonReader reader) =>
-        reader.ValueSpan.StartsWith("0x"u8) && Keeps(ref reader) && ToJson(CellText.Of(ref reader)) is not null
-            ? @"has a value that is read as Base64, but may be hexadecimal. Start hexadecimal digits with \x."
-            : null;
+    public override bool MayRespell => true;
 
-    public override string? ToJson(string text) =>
-        text is ['\\' or '0', 'x', .. var digits] && digits.Length % 2 == 0 && digits.All(char.IsAsciiHexDigit)
-            ? $"\"{Convert.ToBase64String(Convert.FromHexString(digits))}\""
-            : null;
+    public override bool Keeps(ref Utf8JsonReader reader) =>
+        base.Keeps(ref reader) || (!MayBeExported(reader.ValueSpan) && Base64.IsValid(reader.ValueSpan));
+
+    public override bool Rejects(string text) => CellText.IsNull(text) || HasTwoMeanings(text);
+
+    public override string? Respell(ref Utf8JsonReader reader) =>
+        MayBeExported(reader.ValueSpan) ? CellText.Quote($@"\x{Convert.ToHexString(reader.GetBytesFromBase64())}") : null;
+
+    public override string? ToJson(string text) => IsHexadecimal(text) && !HasTwoMeanings(text)
+        ? $"\"{Convert.ToBase64String(Convert.FromHexString(text.AsSpan(2)))}\""
+        : null;
+
+    private static bool MayBeExported(ReadOnlySpan<byte> text) =>
+        text.SequenceEqual("NULL"u8) || text.SequenceEqual("null"u8) || (text.StartsWith("0x"u8) && !text[2..].ContainsAnyExcept(s_digits));
+
+    private static bool IsHexadecimal(string text) =>
+        text is ['\\' or '0', 'x', .. var digits] && digits.Length % 2 == 0 && digits.All(char.IsAsciiHexDigit);
+
+    private static bool HasTwoMeanings(string text) =>
+        text.Length <= ShortLength && text.Length % 4 == 0 && text.StartsWith('0') && IsHexadecimal(text);
 }

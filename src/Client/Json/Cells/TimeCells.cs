@@ -27,22 +27,20 @@ internal sealed partial class TimeCell() : CellType("08:30:00")
 /// <summary>Reads an interval of days and a time. A month or a year has no fixed length, and is not read.</summary>
 internal sealed partial class DurationCell() : CellType("36:30:00 or 1 day 12:30:00")
 {
+    /// <summary>A number has no unit, although the serializer takes it for days.</summary>
     public static bool IsStandard(ReadOnlySpan<byte> text) =>
-        Utf8Parser.TryParse(text, out TimeSpan _, out var length, 'c') && length == text.Length;
+        text.Contains((byte)':') && Utf8Parser.TryParse(text, out TimeSpan _, out var length, 'c') && length == text.Length;
 
     public override bool Keeps(ref Utf8JsonReader reader) => base.Keeps(ref reader) || IsStandard(reader.ValueSpan);
 
-    public override string? FindAssumption(ref Utf8JsonReader reader) =>
-        !reader.ValueSpan.Contains((byte)':') && IsStandard(reader.ValueSpan)
-            ? "is stored as a number, which is read as days. For another unit, make the property a number."
-            : null;
+    public override bool Rejects(string text) => !CellText.IsNull(text) && !text.Contains(':');
 
     public override string? ToJson(string text)
     {
         var parts = Pattern().Match(text).Groups;
         if (!parts["days"].Success && !parts["hours"].Success)
         {
-            var isStandard = text.Contains(':') && TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out _);
+            var isStandard = (text == "0" || text.Contains(':')) && TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out _);
             return isStandard ? CellText.Quote(text) : null;
         }
 

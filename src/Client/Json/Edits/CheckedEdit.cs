@@ -16,7 +16,7 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
     /// <summary>Returns the JSON for a key that does not exist.</summary>
     public byte[] Create(T value)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        var json = _reader.Write(value);
         return FindLost(json, before: null, Parse(json), value) is { } lost ? throw Refuse(lost) : json;
     }
 
@@ -24,7 +24,7 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
     /// <param name="before">What the serializer wrote for the value before its edit.</param>
     public byte[]? Change(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> before, T edited)
     {
-        var after = JsonSerializer.SerializeToUtf8Bytes(edited, type);
+        var after = _reader.Write(edited);
         if (before.SequenceEqual(after))
         {
             return null;
@@ -87,7 +87,7 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
         ? throw new InvalidOperationException($"Nothing was changed. The edited value {error.Message}")
         : Serialize(value!);
 
-    private JsonNode? Serialize(T value) => Parse(JsonSerializer.SerializeToUtf8Bytes(value, type));
+    private JsonNode? Serialize(T value) => Parse(_reader.Write(value));
 
     private InvalidOperationException Refuse(List<PropertyShape> lost)
     {

@@ -97,6 +97,11 @@ internal static class JsonMerge
 
         string StoredName(string name)
         {
+            if (name == shape.Members?.Discriminator)
+            {
+                return shape.Members!.DiscriminatorIn(stored) ?? name;
+            }
+
             if (members?.Find(name) is { IsRead: true } property)
             {
                 return chosen![property.Offset]?.Text ?? name;

@@ -8,11 +8,11 @@ internal static class KeyUpdate
 {
     /// <summary>Returns the revision of the key, and whether this call has changed it.</summary>
     /// <param name="compute">Returns the new value, or null to write nothing.</param>
-    /// <param name="isEdit">False for the update of version 0.5, which ends an expiry and does not pause after a conflict.</param>
     public static async ValueTask<(Revision Revision, bool IsChanged)> RunAsync(
-        IKeyspace keyspace, Key key, Func<Entry?, byte[]?> compute, bool isEdit, WriteOptions? options, CancellationToken cancellation)
+        IKeyspace keyspace, Key key, Func<Entry?, byte[]?> compute, WriteOptions? options, CancellationToken cancellation)
     {
         options ??= new();
+        var time = (keyspace as IClientKeyspace)?.Client.Requests.Time ?? TimeProvider.System;
         if (options is { IfAbsent: true } or { IfRevision: not null } or { OperationId: not null })
         {
             throw new ArgumentException(
@@ -41,7 +41,7 @@ internal static class KeyUpdate
                 IfRevision = seen,
                 IfHistory = entry?.History ?? default,
                 Metadata = options.Metadata.IsEmpty && entry is not null ? entry.Metadata : options.Metadata,
-                KeepsExpiry = isEdit && options.TimeToLive is null && entry?.ExpiresAt is not null,
+                KeepsExpiry = options.TimeToLive is null && entry?.ExpiresAt is not null,
             };
             var result = await keyspace.PutAsync(key, value, write, cancellation).ConfigureAwait(false);
             if (result.Status != CommitStatus.ConditionFailed)
@@ -53,13 +53,13 @@ internal static class KeyUpdate
             if (write.KeepsExpiry && result.Revision == seen)
             {
                 // The key is due, and the hub is about to delete it.
-                await Task.Delay(Backoff.Max / 2, TimeProvider.System, cancellation).ConfigureAwait(false);
+                await Task.Delay(Backoff.Max / 2, time, cancellation).ConfigureAwait(false);
             }
-            else if (isEdit)
+            else
             {
                 // Without random pauses, only one of many concurrent edits would succeed in each round.
                 var pause = TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(1 << Math.Min(attempt + 2, 11)));
-                await Task.Delay(pause, TimeProvider.System, cancellation).ConfigureAwait(false);
+                await Task.Delay(pause, time, cancellation).ConfigureAwait(false);
             }
         }
 

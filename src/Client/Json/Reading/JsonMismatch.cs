@@ -12,7 +12,7 @@ internal static class JsonMismatch
     /// <param name="json">The text to which the position of the error refers.</param>
     public static string Describe(JsonException error, ReadOnlySpan<byte> json, JsonShape shape, JsonSerializerOptions options)
     {
-        if (error is AmbiguousNameException)
+        if (error is StoredNameException)
         {
             return error.Message;
         }
@@ -68,7 +68,7 @@ internal static class JsonMismatch
 
         var problem = inner.TokenType switch
         {
-            JsonTokenType.StartObject when shape.Members is { } members => FindInObject(inner, members.ActualAt(inner), path, offset),
+            JsonTokenType.StartObject when shape.Members is { } members => FindInObject(inner, members.ActualAt(inner, out _), path, offset),
             JsonTokenType.StartObject when shape.Values is { } values => FindInCollection(inner, values, path, offset),
             JsonTokenType.StartArray when shape.Items is { } items => FindInCollection(inner, items, path, offset),
             JsonTokenType.Null => NotNullable(shape, path),

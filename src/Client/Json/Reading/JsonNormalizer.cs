@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// Rewrites the names and cells of a stored value into those that the serializer expects for a type. What it does not
-/// understand stays as it is, so only the serializer rejects cells. This runs for each value that is read, and it
+/// understand stays as it is, unless the serializer would guess. This runs for each value that is read, and it
 /// allocates nothing for a value that needs no change.
 /// </summary>
 /// <param name="census">Learns which properties are filled. Null if the caller is not a table.</param>
@@ -13,6 +13,9 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
 {
     /// <summary>JSON in a cell can have an array in a cell of its own. Deeper cells are not unpacked.</summary>
     private const int MaxCellDepth = 2;
+
+    /// <summary>Replaces a cell that the serializer would guess. It rejects this for each such type, and gives the position.</summary>
+    private const string Rejected = "[]";
 
     private JsonSplicer _text = new(stored);
     private int _cellDepth;
@@ -29,7 +32,7 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
 
     /// <summary>
     /// The result is valid until the disposal. Throws <see cref="JsonException"/> if the value is not JSON, or if its
-    /// names are ambiguous.
+    /// names do not fit the type.
     /// </summary>
     public ReadOnlySpan<byte> Run(JsonShape shape)
     {
@@ -76,11 +79,20 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
         switch (reader.TokenType)
         {
             case JsonTokenType.StartObject when shape.Members is { } members:
-                VisitObject(ref reader, members.Discriminator is null ? members : members.ActualAt(reader));
+                var misspelledAt = -1L;
+                var actual = members.Discriminator is null ? members : members.ActualAt(reader, out misspelledAt);
+                VisitObject(ref reader, actual, misspelledAt);
                 break;
             case JsonTokenType.StartObject when shape.Values is { } values:
-                while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.Read())
+                while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
                 {
+                    if (shape.Keys is { } keys)
+                    {
+                        // The serializer rejects the empty key.
+                        _text.ReplaceString(ref reader, keys.ToJson(CellText.Of(ref reader)) ?? "\"\"");
+                    }
+
+                    reader.Read();
                     VisitValue(ref reader, values);
                 }
 
@@ -107,45 +119,65 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
     }
 
     /// <summary>Assumes that each property has one name, and starts again if that turns out to be wrong.</summary>
-    private void VisitObject(scoped ref Utf8JsonReader reader, ObjectShape shape)
+    /// <param name="misspelledAt">As <see cref="ObjectShape.ActualAt"/> has found it.</param>
+    private void VisitObject(scoped ref Utf8JsonReader reader, ObjectShape shape, long misspelledAt)
     {
         var start = reader;
         var (mark, tally, hint) = (_text.Mark, census?.Visit(shape), 0);
 
         // Beyond 64 properties, two can share a bit. That only costs the second pass.
-        var filled = 0UL;
+        var (filled, needed, hasUnread) = (0UL, 0, false);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = shape.Match(ref reader, ref hint);
+            if (reader.TokenStartIndex == misspelledAt)
+            {
+                name = RenameDiscriminator(ref reader, shape);
+            }
+
             var bit = name.Property is { } property ? 1UL << property.Offset : 0;
             if ((filled & bit) != 0)
             {
                 reader = start;
                 _text.Mark = mark;
-                VisitRivals(ref reader, shape, tally);
+                VisitRivals(ref reader, shape, tally, misspelledAt);
                 return;
             }
 
             filled |= bit;
+            needed += name.Property is { IsNeeded: true } ? 1 : 0;
+            hasUnread |= name.IsUnread;
             VisitProperty(ref reader, name, tally);
+        }
+
+        if (hasUnread && needed < shape.NeededCount)
+        {
+            shape.ThrowIfRenamed(NamesAt(start, shape));
         }
     }
 
-    /// <summary>Visits an object in which several names fit one property.</summary>
-    private void VisitRivals(scoped ref Utf8JsonReader reader, ObjectShape shape, PropertyTally? tally)
+    private static List<StoredName> NamesAt(Utf8JsonReader reader, ObjectShape shape)
     {
         List<StoredName> names = [];
-        var hint = 0;
-        for (var ahead = reader; ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName; ahead.Skip())
+        for (var hint = 0; reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
         {
-            names.Add(shape.Match(ref ahead, ref hint));
+            names.Add(shape.Match(ref reader, ref hint));
         }
 
+        return names;
+    }
+
+    /// <summary>Visits an object in which several names fit one property.</summary>
+    private void VisitRivals(scoped ref Utf8JsonReader reader, ObjectShape shape, PropertyTally? tally, long misspelledAt)
+    {
+        var names = NamesAt(reader, shape);
         var chosen = shape.Choose(names);
+        shape.ThrowIfRenamed(names);
         long? lastEnd = null;
         reader.Read();
-        foreach (var name in names)
+        foreach (var found in names)
         {
+            var name = reader.TokenStartIndex == misspelledAt ? RenameDiscriminator(ref reader, shape) : found;
             var isBeaten = name.Property is { } property && chosen[property.Offset] != name;
             if (!isBeaten || !IsKnownToSerializer(name))
             {
@@ -176,17 +208,17 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
 
         if (!IsKnownToSerializer(name))
         {
-            _text.Replace(reader.TokenStartIndex, reader.TokenStartIndex + reader.ValueSpan.Length + 2, property.QuotedName);
+            _text.ReplaceString(ref reader, property.QuotedName);
         }
 
         reader.Read();
-        if (tally is not null && reader.TokenType == JsonTokenType.String
-            && property.Shape.Cell?.FindAssumption(ref reader) is { } assumption)
-        {
-            tally.AddAssumption(property, assumption);
-        }
-
         VisitValue(ref reader, property.Shape);
+    }
+
+    private StoredName RenameDiscriminator(scoped ref Utf8JsonReader reader, ObjectShape shape)
+    {
+        _text.ReplaceString(ref reader, CellText.Quote(shape.Discriminator!));
+        return new(shape.Discriminator!) { IsDiscriminator = true };
     }
 
     private readonly bool IsKnownToSerializer(StoredName name) =>
@@ -196,7 +228,7 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
     private readonly string? ReadCell(string text, JsonShape shape)
     {
         var json = shape.Cell is { } cell ? cell.ToJson(text.Trim()) : Unpack(text, shape);
-        return json is null && shape.IsNullable && CellText.IsNull(text) ? "null" : json;
+        return json ?? (shape.IsNullable && CellText.IsNull(text) ? "null" : shape.Cell?.Rejects(text.Trim()) == true ? Rejected : null);
     }
 
     private readonly string? Unpack(string text, JsonShape shape)

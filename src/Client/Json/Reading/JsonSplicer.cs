@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Json;
 
 namespace Quicksilver.Client;
 
@@ -21,6 +22,10 @@ internal ref struct JsonSplicer(ReadOnlySpan<byte> source)
         kept.CopyTo(free);
         Mark = ((int)end, Mark.Written + kept.Length + Encoding.UTF8.GetBytes(text, free[kept.Length..]));
     }
+
+    /// <summary>Replaces the name or string at a reader, with its quotes.</summary>
+    public void ReplaceString(scoped ref Utf8JsonReader reader, string quoted) =>
+        Replace(reader.TokenStartIndex, reader.TokenStartIndex + reader.ValueSpan.Length + 2, quoted);
 
     /// <summary>The result is valid until the disposal.</summary>
     public ReadOnlySpan<byte> Finish()

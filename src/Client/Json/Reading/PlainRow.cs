@@ -10,7 +10,7 @@ internal static class PlainRow
     public static bool Is(ReadOnlySpan<byte> json, ObjectShape shape, PropertyCensus? census)
     {
         var known = shape.KnownNames;
-        var count = shape.Discriminator is null && json.StartsWith((byte)'{') ? CountProperties(json[1..], known) : 0;
+        var count = shape.Discriminator is null && json.StartsWith((byte)'{') ? CountProperties(json[1..], known, shape.NeededCount) : 0;
         if (count > 0 && census?.Visit(shape) is { } tally)
         {
             foreach (var (_, name) in known[..count])
@@ -23,7 +23,8 @@ internal static class PlainRow
     }
 
     /// <summary>Returns 0 if the object is not plain.</summary>
-    private static int CountProperties(ReadOnlySpan<byte> rest, ReadOnlySpan<(byte[] Bytes, StoredName Name)> known)
+    /// <param name="needed">An object that lacks a needed property is not plain, because the normalizer must check its names.</param>
+    private static int CountProperties(ReadOnlySpan<byte> rest, ReadOnlySpan<(byte[] Bytes, StoredName Name)> known, int needed)
     {
         for (var i = 0; i < known.Length; i++)
         {
@@ -34,10 +35,11 @@ internal static class PlainRow
                 return 0;
             }
 
+            needed -= name.Property is { IsNeeded: true } ? 1 : 0;
             var length = LengthOf(value, name.Property?.Shape ?? JsonShape.Unknown);
             if (length <= 0 || value[length..] is not [(byte)',', .. var next])
             {
-                return length > 0 && value[length..] is [(byte)'}'] ? i + 1 : 0;
+                return length > 0 && needed == 0 && value[length..] is [(byte)'}'] ? i + 1 : 0;
             }
 
             rest = next;

@@ -26,6 +26,9 @@ internal sealed class PropertyCensus
         return _last;
     }
 
+    /// <summary>Names a needed property that none of so many rows has filled; null if there is none.</summary>
+    public string? FindNeverFilled(int rows) => _tallies.Values.Select(tally => tally.FindNeverFilled(rows)).FirstOrDefault(name => name is not null);
+
     /// <summary>Reports each finding once, in sentences that quote no value.</summary>
     /// <param name="rows">How many rows the table has.</param>
     /// <param name="isCurrent">True if the table still has the put of that instance of a key.</param>

@@ -15,14 +15,15 @@ internal sealed class PropertyTally(ObjectShape shape)
     private readonly Use[] _filled = Array.ConvertAll(shape.Properties, _ => new Use());
     private readonly Dictionary<string, Use> _unread = [];
     private readonly List<(string Name, string LooseName)> _withoutSetter = [.. FindWithoutSetter(shape)];
-    private readonly HashSet<PropertyShape> _assumed = [];
     private readonly List<string> _findings = [];
     private (long Number, string Key) _row;
     private long _objects;
+    private long _rows;
 
     public ObjectShape Shape => shape;
 
-    public void BeginObject((long Number, string Key) row) => (_row, _objects) = (row, _objects + 1);
+    public void BeginObject((long Number, string Key) row) =>
+        (_rows, _row, _objects) = (row.Number == _row.Number ? _rows : _rows + 1, row, _objects + 1);
 
     public void Add(StoredName name)
     {
@@ -36,13 +37,10 @@ internal sealed class PropertyTally(ObjectShape shape)
         }
     }
 
-    public void AddAssumption(PropertyShape property, string assumption)
-    {
-        if (_assumed.Add(property))
-        {
-            _findings.Add($"{NameOf(property.MemberName)} {assumption}");
-        }
-    }
+    /// <summary>A bool is left out, because writers that omit false may never write it.</summary>
+    public string? FindNeverFilled(int rows) => shape.Properties
+        .Where(property => _rows >= rows && property.IsNeeded && property.Type != typeof(bool) && _filled[property.Offset].Count == 0)
+        .Select(property => NameOf(property.MemberName)).FirstOrDefault();
 
     /// <param name="replaced">The table is assumed to have only rows with a higher number.</param>
     public void Report(long replaced, Func<string, bool> isCurrent, Action<string> report)
@@ -100,7 +98,7 @@ internal sealed class PropertyTally(ObjectShape shape)
     }
 
     private Use? FindUnread(StoredName name) =>
-        _unread.TryGetValue(name.Text, out var use) || _unread.Count == MaxUnreadNames || name.Text == shape.Discriminator
+        _unread.TryGetValue(name.Text, out var use) || _unread.Count == MaxUnreadNames || name.IsDiscriminator
             ? use
             : AddUnread(name);
 

@@ -5,14 +5,17 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Quicksilver.Client;
 
-/// <summary>Reads stored values as one type. Tables and all typed calls read through it. Thread-safe.</summary>
+/// <summary>Reads and writes stored values as one type, for tables and all typed calls. Thread-safe.</summary>
 internal sealed class TypedJson<T>
 {
     private static readonly ConditionalWeakTable<JsonTypeInfo<T>, TypedJson<T>> s_readers = [];
 
+    private readonly JsonTypeInfo<T> _own;
     private readonly JsonTypeInfo<T> _type;
+    private readonly bool _mayRespell;
 
-    private TypedJson(JsonTypeInfo<T> type, JsonShape shape) => (_type, Shape) = (type, shape);
+    private TypedJson(JsonTypeInfo<T> own, JsonTypeInfo<T> type, JsonShape shape, bool mayRespell) =>
+        (_own, _type, Shape, _mayRespell) = (own, type, shape, mayRespell);
 
     public JsonShape Shape { get; }
 
@@ -21,8 +24,17 @@ internal sealed class TypedJson<T>
         // The serializer does the same at its first use. Only then does each type have one contract.
         own.Options.MakeReadOnly();
         var reading = WithDefaultsOfReading(own);
-        return new(reading, new ShapeBuilder(reading.Options).Build(reading));
+        var shapes = new ShapeBuilder(reading.Options);
+        var shape = shapes.Build(reading);
+        return new(own, reading, shape, shapes.MayRespell);
     });
+
+    /// <summary>The JSON of a value, with cells that <see cref="TryRead"/> reads back.</summary>
+    public byte[] Write(T value)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(value, _own);
+        return _mayRespell ? JsonRespeller.Run(json, Shape, _own.Options) : json;
+    }
 
     /// <summary>
     /// Returns null, or an error whose message completes "The value" and quotes no value. Exceptions of the

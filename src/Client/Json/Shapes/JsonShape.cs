@@ -39,6 +39,9 @@ internal sealed class JsonShape(Type type, JsonTypeInfo? contract = null)
     /// <summary>The values of a dictionary.</summary>
     public JsonShape? Values { get; set; }
 
+    /// <summary>Reads the keys of a dictionary, if they are times or durations.</summary>
+    public CellType? Keys { get; set; }
+
     public bool IsComposite => Members is not null || Items is not null || Values is not null;
 
     public bool IsSet => IsSetType(type);

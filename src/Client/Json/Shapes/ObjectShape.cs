@@ -19,6 +19,9 @@ internal sealed class ObjectShape(Type type)
 
     public PropertyShape[] Properties { get; set; } = [];
 
+    /// <summary>How many properties are <see cref="PropertyShape.IsNeeded"/>.</summary>
+    public int NeededCount { get; set; }
+
     /// <summary>The name whose value selects one of the <see cref="Derived"/> types; null if there are none.</summary>
     public string? Discriminator { get; init; }
 
@@ -49,15 +52,15 @@ internal sealed class ObjectShape(Type type)
         return name;
     }
 
-    /// <summary>Throws <see cref="AmbiguousNameException"/> if the name fits two properties equally well.</summary>
+    /// <summary>Throws <see cref="StoredNameException"/> if the name fits two properties equally well.</summary>
     public StoredName Match(string text)
     {
-        if (text == Discriminator)
+        var loose = StoredName.Loosen(text);
+        if (IsDiscriminator(text, loose))
         {
-            return new(text);
+            return new(text) { IsDiscriminator = true };
         }
 
-        var loose = StoredName.Loosen(text);
         StoredName best = new(text);
         PropertyShape? rival = null;
         foreach (var property in Properties)
@@ -75,15 +78,33 @@ internal sealed class ObjectShape(Type type)
 
         if (rival is not null)
         {
-            throw new AmbiguousNameException(
+            throw new StoredNameException(
                 $"the name {best} fits both of the properties {best.Property!.MemberName} and {rival.MemberName}");
         }
 
-        return best.Property is { IsRead: true } ? best : new(text);
+        return best.Property is { IsRead: true } ? best : new(text)
+        {
+            IsOfDerived = Derived.Values.Any(other => other.Properties.Any(one => one.IsRead && FitOf(one, text, loose) != NameFit.None)),
+        };
     }
 
     /// <summary>
-    /// Returns for each property the name that fills it, or null. Throws <see cref="AmbiguousNameException"/> if two
+    /// Throws <see cref="StoredNameException"/> if an object lacks a needed property and has a name that no property reads,
+    /// as after the renaming of a column. An object that only omits a zero has no such name.
+    /// </summary>
+    public void ThrowIfRenamed(List<StoredName> names)
+    {
+        if (names.Find(name => name.IsUnread) is { } unread
+            && Array.Find(Properties, property => property.IsNeeded && !names.Exists(name => name.Property == property)) is { } lacking)
+        {
+            throw new StoredNameException(
+                $"it lacks the property {JsonShape.NameOf(type)}.{lacking.MemberName}, and has the name {unread}, which no property reads. "
+                + "Correct the name, or give that parameter a default value. If it is the key column, import with --keep-key-column");
+        }
+    }
+
+    /// <summary>
+    /// Returns for each property the name that fills it, or null. Throws <see cref="StoredNameException"/> if two
     /// names fit a property equally well.
     /// </summary>
     public StoredName?[] Choose(IEnumerable<StoredName> names)
@@ -94,7 +115,7 @@ internal sealed class ObjectShape(Type type)
             var best = chosen[name.Property!.Offset] ??= name;
             if (best.Fit == name.Fit && best.Text != name.Text)
             {
-                throw new AmbiguousNameException($"both {best} and {name} fit the property {name.Property.MemberName}");
+                throw new StoredNameException($"both {best} and {name} fit the property {name.Property.MemberName}");
             }
         }
 
@@ -102,24 +123,59 @@ internal sealed class ObjectShape(Type type)
     }
 
     /// <summary>The derived type that the object at a reader names, or else this type.</summary>
-    public ObjectShape ActualAt(Utf8JsonReader reader)
+    /// <param name="misspelledAt">Where the discriminator starts if the serializer does not know its spelling; otherwise -1.</param>
+    public ObjectShape ActualAt(Utf8JsonReader reader, out long misspelledAt)
     {
+        var (actual, hint) = (this, 0);
+        StoredName? misspelled = null, rival = null, ofDerived = null;
+        misspelledAt = -1;
         while (Derived.Count > 0 && reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            if (reader.ValueTextEquals(Discriminator) && reader.Read())
+            var (name, start) = (Match(ref reader, ref hint), reader.TokenStartIndex);
+            reader.Read();
+            if (name.IsDiscriminator)
             {
-                return Derived.GetValueOrDefault(CellText.Of(ref reader), this);
+                actual = Derived.GetValueOrDefault(CellText.Of(ref reader), this);
+                if (name.Text == Discriminator)
+                {
+                    misspelledAt = -1;
+                    return actual;
+                }
+
+                (rival, misspelled, misspelledAt) = (misspelled, name, start);
             }
 
+            ofDerived ??= name.IsOfDerived ? name : null;
             reader.Skip();
         }
 
-        return this;
+        if (rival is not null)
+        {
+            throw new StoredNameException($"both {rival} and {misspelled} fit the discriminator '{Discriminator}'");
+        }
+
+        // The serializer rejects an abstract type by itself.
+        return misspelled is null && ofDerived is not null && !type.IsAbstract
+            ? throw new StoredNameException($"it has the name {ofDerived} of a derived type, but does not say in '{Discriminator}' which type it is")
+            : actual;
     }
 
     /// <summary>The derived type that an object names, or else this type.</summary>
     public ObjectShape ActualOf(JsonObject json) =>
-        Discriminator is not null && json[Discriminator] is { } name ? Derived.GetValueOrDefault($"{name}", this) : this;
+        DiscriminatorIn(json) is { } name ? Derived.GetValueOrDefault($"{json[name]}", this) : this;
+
+    /// <summary>The discriminator as an object spells it; null if the object has none.</summary>
+    public string? DiscriminatorIn(JsonObject json) => Discriminator is null || json.ContainsKey(Discriminator)
+        ? Discriminator
+        : json.Select(field => field.Key).FirstOrDefault(name => IsDiscriminator(name, StoredName.Loosen(name)));
+
+    /// <summary>A name that the serializer writes for a property stays that property's.</summary>
+    private bool IsDiscriminator(string text, string loose) => Discriminator is not null && (text == Discriminator
+        || (loose == StoredName.Loosen(Discriminator) && !IsMetadata(text, Discriminator)
+            && !Derived.Values.Append(this).Any(shape => shape.Find(text) is { IsWritten: true })));
+
+    /// <summary>Names such as _id and _version are a database's own, and need not mean what Id and Version do.</summary>
+    private static bool IsMetadata(string text, string name) => text.StartsWith('_') && !name.StartsWith('_');
 
     private static NameFit FitOf(PropertyShape property, string text, string loose)
     {
@@ -133,11 +189,10 @@ internal sealed class ObjectShape(Type type)
             return NameFit.OtherCase;
         }
 
-        // Names such as _id and _version are a database's own, and need not mean what Id and Version do.
-        var isMetadata = text.StartsWith('_') && !property.JsonName.StartsWith('_');
+        var isMetadata = IsMetadata(text, property.JsonName);
         return property.IsRead && !isMetadata && loose.Length > 0 && loose == property.LooseName ? NameFit.Loose : NameFit.None;
     }
 }
 
 /// <summary>Stored names and properties cannot be paired without a guess. The message has no values.</summary>
-internal sealed class AmbiguousNameException(string message) : JsonException(message);
+internal sealed class StoredNameException(string message) : JsonException(message);

@@ -25,7 +25,14 @@ internal sealed class PropertyShape(JsonPropertyInfo property, int offset, bool 
 
     public bool IsRead => isRead;
 
+    public bool IsWritten => property.Get is not null;
+
     public bool IsRequired => property.IsRequired;
+
+    /// <summary>True for a parameter of the constructor that is not nullable and has no default value.</summary>
+    public bool IsNeeded { get; init; }
+
+    public Type Type => property.PropertyType;
 
     /// <summary>True if it holds a value that the serializer cannot set. A computed or ignored property holds none.</summary>
     public bool LacksSetter { get; } = !isRead && property is { Get: not null, AttributeProvider: PropertyInfo member }

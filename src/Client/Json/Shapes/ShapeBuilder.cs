@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -11,6 +13,9 @@ internal sealed class ShapeBuilder(JsonSerializerOptions options)
     // A shape is added before its parts are built, because a type can contain itself.
     private readonly Dictionary<(JsonTypeInfo, bool IsNullable), JsonShape> _shapes = [];
     private readonly Dictionary<(JsonTypeInfo, string? Discriminator), ObjectShape> _objects = [];
+
+    /// <summary>True if a value of the shapes that were built may need <see cref="JsonRespeller"/>.</summary>
+    public bool MayRespell { get; private set; }
 
     /// <param name="isNullable">True if the place of a reference type permits null.</param>
     public JsonShape Build(JsonTypeInfo contract, bool isNullable = false)
@@ -45,9 +50,11 @@ internal sealed class ShapeBuilder(JsonSerializerOptions options)
                 break;
             case JsonTypeInfoKind.Dictionary:
                 shape.Values = Build(contract.ElementType!);
+                shape.Keys = Build(contract.KeyType!).Cell is { } keys and (DateCell or DurationCell) ? keys : null;
                 break;
             default:
                 shape.Cell = CellType.Of(contract);
+                MayRespell |= shape.Cell is { MayRespell: true };
                 break;
         }
 
@@ -67,6 +74,7 @@ internal sealed class ShapeBuilder(JsonSerializerOptions options)
         _objects[(contract, discriminator)] = shape = new(contract.Type) { Discriminator = discriminator };
         var properties = contract.Properties.Where(property => !property.IsExtensionData);
         shape.Properties = [.. properties.Select((property, offset) => BuildProperty(contract, property, offset))];
+        shape.NeededCount = shape.Properties.Count(property => property.IsNeeded);
         foreach (var derived in contract.PolymorphismOptions?.DerivedTypes ?? [])
         {
             if (derived.TypeDiscriminator is { } name && options.TryGetTypeInfo(derived.DerivedType, out var other))
@@ -86,9 +94,10 @@ internal sealed class ShapeBuilder(JsonSerializerOptions options)
         var isPopulated = creation == JsonObjectCreationHandling.Populate && !type.IsValueType && type != typeof(string);
         var isRead = property.Set is not null
             || (property.Get is not null && (property.AssociatedParameter is not null || isPopulated));
+        var isNeeded = isRead && IsNeeded(owner.Type, property);
         if (!isRead || HasOwnConverter(property))
         {
-            return new(property, offset, isRead, new(type));
+            return new(property, offset, isRead, new(type)) { IsNeeded = isNeeded };
         }
 
         var shape = Build(type, !type.IsValueType && property.IsSetNullable);
@@ -98,8 +107,29 @@ internal sealed class ShapeBuilder(JsonSerializerOptions options)
             shape = new(type) { Cell = cell, IsNullable = shape.IsNullable };
         }
 
-        return new(property, offset, isRead, shape);
+        return new(property, offset, isRead, shape) { IsNeeded = isNeeded };
     }
+
+    private bool IsNeeded(Type owner, JsonPropertyInfo property)
+    {
+        // The serializer itself demands a required property. One that it leaves out when it writes has a default by that choice.
+        var ignore = property.AttributeProvider?.GetCustomAttributes(typeof(JsonIgnoreAttribute), inherit: false);
+        var omission = ignore is [JsonIgnoreAttribute own] ? own.Condition : options.DefaultIgnoreCondition;
+        if (property.IsRequired || omission is JsonIgnoreCondition.WhenWritingDefault or JsonIgnoreCondition.WhenWriting)
+        {
+            return false;
+        }
+
+        return property.AssociatedParameter is { IsMemberInitializer: false } parameter
+            ? parameter is { HasDefaultValue: false, IsNullable: false }
+            : owner.IsValueType && !property.IsSetNullable && IsParameterOfStruct(owner, property);
+    }
+
+    /// <summary>The serializer sets the properties of a positional struct, and does not call its constructor.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "If the constructor is trimmed, its properties are optional.")]
+    private static bool IsParameterOfStruct(Type owner, JsonPropertyInfo property) =>
+        owner.GetConstructors() is [var only] && property.AttributeProvider is MemberInfo member
+        && only.GetParameters().Any(parameter => parameter.Name == member.Name && !parameter.HasDefaultValue);
 
     /// <summary>
     /// The attribute that writes an enum by name does not count. The converter itself does not show who made it,

@@ -13,6 +13,15 @@ internal enum NameFit
 /// <param name="Property">Null if no property reads the name.</param>
 internal sealed record StoredName(string Text, PropertyShape? Property = null, NameFit Fit = NameFit.None)
 {
+    /// <summary>True if it fits the name that selects a derived type.</summary>
+    public bool IsDiscriminator { get; init; }
+
+    /// <summary>True if only a derived type reads it.</summary>
+    public bool IsOfDerived { get; init; }
+
+    /// <summary>True if it has data that the type does not get. Names such as $schema and $id have none.</summary>
+    public bool IsUnread => Property is null && !IsDiscriminator && !Text.StartsWith('$');
+
     /// <summary>The form in which names are compared: in upper case, and without underscores, hyphens and spaces.</summary>
     public static string Loosen(string name) =>
         string.Concat(name.Where(letter => letter is not ('_' or '-') && !char.IsWhiteSpace(letter))).ToUpperInvariant();
