@@ -78,7 +78,7 @@ internal sealed class Invocation : IAsyncDisposable
 
     public Surroundings Around { get; }
 
-    public TextWriter Errors => Around.Errors;
+    public ErrorOutput Errors => Around.Messages;
 
     /// <summary>Cancelled by an interrupt and, where <see cref="EndWithReader"/> says so, when nobody reads any more.</summary>
     public CancellationToken Cancellation { get; }
@@ -96,7 +96,7 @@ internal sealed class Invocation : IAsyncDisposable
 
     public StagedWrites StagedWrites => field ??= new(this);
 
-    public Stream Output => Around.Output;
+    public Stream Output => field ??= Around.OutputIsSeen ? new TerminalOutput(Around.Output) : Around.Output;
 
     /// <summary>Null unless <see cref="IsOfPrincipal"/>.</summary>
     public AdminRelay? Relay => _relay ??= IsOfPrincipal ? new(Gateways, () => OpenTokens()!, Time) : null;
@@ -155,7 +155,7 @@ internal sealed class Invocation : IAsyncDisposable
     public void EndWithReader()
     {
         _endsWithReader = true;
-        StandardOutput.WatchReader(Output, () =>
+        StandardOutput.WatchReader(Around.Output, () =>
         {
             Around.Exit?.Invoke(ExitCodes.Ok);
             IsReaderGone = true;
@@ -171,7 +171,15 @@ internal sealed class Invocation : IAsyncDisposable
     /// <summary>As <see cref="ForOutput"/>, for standard error, which is redirected separately.</summary>
     public string ForErrors(string plain, string released) => Around.ErrorsAreSeen ? plain : released;
 
-    public void WriteLine(string text) => Write(Encoding.UTF8.GetBytes(text + "\n"));
+    /// <summary>Writes one line for people. Its control characters are escaped in a file or a pipe too, which may be the log of a job.</summary>
+    public void WriteLine(string line) => WriteLines(Terminal.Line(line));
+
+    /// <summary>Writes one line of data, with tabs between its cells. A file or a pipe gets the cells as they are.</summary>
+    public void WriteRow(params IEnumerable<string> cells) =>
+        WriteLines(string.Join('\t', Around.OutputIsSeen ? cells.Select(Terminal.Line) : cells));
+
+    /// <summary>The caller passes each name in the text through <see cref="Terminal.Line"/>, because a name can have a line end.</summary>
+    public void WriteLines(string lines) => Write(Encoding.UTF8.GetBytes(lines + "\n"));
 
     public void WriteJson(Action<Utf8JsonWriter> write)
     {

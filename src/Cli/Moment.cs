@@ -70,10 +70,6 @@ internal static class Moment
         }
     }
 
-    /// <summary>How a time is read that does not start with its year, such as <c>01/02/2026</c> or <c>1.5</c>. Otherwise null.</summary>
-    public static DateTimeOffset? TimeIfAmbiguous(string text) =>
-        text is not [_, _, _, _, '-', ..] && !Durations.TryParse(text, out _) && TryParse(text, DateTimeOffset.UnixEpoch, out var revision, out var time) && revision is null ? time : null;
-
     /// <summary>Either a revision, or null and a time.</summary>
     internal static bool TryParse(string text, DateTimeOffset now, out Revision? revision, out DateTimeOffset time)
     {
@@ -90,6 +86,7 @@ internal static class Moment
             return true;
         }
 
-        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out time);
+        // The parser would also take 04/01/2027, which is in April or in January, and 1.5.
+        return text is [_, _, _, _, '-', ..] && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out time);
     }
 }

@@ -34,12 +34,12 @@ public static class QsCommand
         }
         catch (LoginException e)
         {
-            await around.Errors.WriteLineAsync($"qs: {e.Message}");
+            await around.Messages.WriteLineAsync($"qs: {e.Message}");
             return e.ExitCode;
         }
         catch (IOException e)
         {
-            await around.Errors.WriteLineAsync($"qs: {e.Message}");
+            await around.Messages.WriteLineAsync($"qs: {e.Message}");
             return ExitCodes.Error;
         }
     }
@@ -60,7 +60,8 @@ public static class QsCommand
         }
         catch (FormatException e)
         {
-            await around.Errors.WriteLineAsync($"qs: {e.Message}\nTry 'qs --help'.");
+            await around.Messages.WriteLineAsync($"qs: {e.Message}");
+            await around.Messages.WriteLineAsync("Try 'qs --help'.");
             return ExitCodes.Usage;
         }
 
@@ -69,7 +70,7 @@ public static class QsCommand
         var configuration = new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = around.Errors };
         if (line.IsHelpInPlaceOfText)
         {
-            await around.Errors.WriteLineAsync("qs: '--help' stands in the place of a key or value. If it is meant as one, write '--' before it.");
+            await around.Messages.WriteLineAsync("qs: '--help' stands in the place of a key or value. If it is meant as one, write '--' before it.");
             configuration.Output = around.Errors;
             await Parse(root, line).InvokeAsync(configuration, around.Interrupted);
             return ExitCodes.Usage;
@@ -78,7 +79,7 @@ public static class QsCommand
         var result = Parse(root, line);
         if (result.Errors.Count > 0 && result.CommandResult.Command is { Action: null, Subcommands: [_, ..] commands } group)
         {
-            await around.Errors.WriteLineAsync($"qs: '{group.Name}' needs a command: {string.Join(", ", commands.Select(command => command.Name))}.");
+            await around.Messages.WriteLineAsync($"qs: '{group.Name}' needs a command: {string.Join(", ", commands.Select(command => command.Name))}.");
             return ExitCodes.Usage;
         }
 
@@ -91,10 +92,10 @@ public static class QsCommand
     {
         foreach (var problem in problems)
         {
-            await around.Errors.WriteLineAsync($"qs: {problem}");
+            await around.Messages.WriteLineAsync($"qs: {problem}");
         }
 
-        await around.Errors.WriteLineAsync("Try 'qs --help'. Write '--' before a key or value that looks like an option.");
+        await around.Messages.WriteLineAsync("Try 'qs --help'. Write '--' before a key or value that looks like an option.");
         return ExitCodes.Usage;
     }
 
@@ -185,7 +186,7 @@ public static class QsCommand
 
         if (parsed.CommandResult.Command.Name != LoginCommand.Name && identity.Problem() is { } problem)
         {
-            await around.Errors.WriteLineAsync($"qs: {problem}");
+            await around.Messages.WriteLineAsync($"qs: {problem}");
             return ExitCodes.Usage;
         }
 
@@ -200,7 +201,7 @@ public static class QsCommand
         {
             if (!GatewayAddress.TryParse(gateway, out _))
             {
-                await around.Errors.WriteLineAsync($"qs: --gateway is '{gateway}': write HOST:PORT, for example {QuicksilverClientOptions.DefaultGateway}.");
+                await around.Messages.WriteLineAsync($"qs: --gateway is '{gateway}': write HOST:PORT, for example {QuicksilverClientOptions.DefaultGateway}.");
                 return ExitCodes.Usage;
             }
         }
@@ -230,11 +231,7 @@ public static class QsCommand
     {
         try
         {
-            foreach (var ambiguity in Ambiguities.In(parsed))
-            {
-                invocation.Warn(ambiguity);
-            }
-
+            Ambiguities.Refuse(parsed);
             CertificateNotice.Write(invocation);
             await invocation.RequireAsync(Needs.Of(parsed));
             return await run(parsed, invocation);

@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli;
 
@@ -20,7 +21,7 @@ internal sealed class TextTable(params (string Name, int Dispensable)[] columns)
             throw new ArgumentException($"{cells.Length} cells for {columns.Length} columns.", nameof(cells));
         }
 
-        _rows.Add(cells);
+        _rows.Add([.. cells.Select(Terminal.Line)]);
     }
 
     /// <param name="width">Columns of the terminal; null where there is none.</param>

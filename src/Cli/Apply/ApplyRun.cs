@@ -96,7 +96,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
     private ApplyPlan Plan(DesiredKeys desired, StoredKeys stored)
     {
         static string Some(IReadOnlyCollection<Key> keys) =>
-            NamedFlag.Shown($"'{keys.Min()}'") + (keys.Count > 1 ? $" and {keys.Count - 1} more" : "");
+            $"'{keys.Min()}'" + (keys.Count > 1 ? $" and {keys.Count - 1} more" : "");
         if (desired.KeepStoredNames(stored) is [_, ..] flags)
         {
             run.Warn($"flags that are stored with '.json' keep that name, and applications find them by no other: {Some(flags)}. "
@@ -165,7 +165,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             desired.Problems.Add($"{request.Path}: it has no keys. To delete all keys of owner '{request.Owner}', add --allow-empty.");
         }
 
-        desired.Warnings.ForEach(warning => run.Warn(NamedFlag.Shown(warning)));
+        desired.Warnings.ForEach(warning => run.Warn(warning));
         if (desired.Problems.Count > 0)
         {
             Complain(desired.Problems, "");
@@ -245,7 +245,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             plain: $"Only {English.Count(writer.CommittedKeys, "key was", "keys were")} applied",
             released: $"{writer.CommittedKeys} keys were applied, the rest was not");
         var done = writer.CommittedKeys > 0 ? partial : "Nothing was changed";
-        await run.Errors.WriteLineAsync(NamedFlag.Shown($"qs: '{changed}' was written while the command ran. {done}. Run it again."));
+        await run.Errors.WriteLineAsync($"qs: '{changed}' was written while the command ran. {done}. Run it again.");
         return ExitCodes.ConditionFailed;
     }
 
@@ -253,7 +253,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
     {
         foreach (var reason in reasons.Take(MaxReasons))
         {
-            run.Errors.WriteLine($"qs: {NamedFlag.Shown(reason)}");
+            run.Errors.WriteLine($"qs: {reason}");
         }
 
         if (reasons.Count > MaxReasons)

@@ -28,8 +28,8 @@ internal static class RecreatedKeys
                     if (page.Versions is [{ Entry: null } deletion]
                         && await keyspace.History.GetAsync(key, new(deletion.Revision.Value - 1), false, limit.Token) is not null)
                     {
-                        run.Warn(NamedFlag.Shown($"'{key}' was deleted at revision {deletion.Revision}, and this plan creates it again. "
-                            + "If that deletion was a fix, remove the key from the files."));
+                        run.Warn($"'{key}' was deleted at revision {deletion.Revision}, and this plan creates it again. "
+                            + "If that deletion was a fix, remove the key from the files.");
                     }
                 }
             }

@@ -1,31 +1,37 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Globalization;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.CommandLine;
 
-/// <summary>Finds values of options that are valid, but probably mean something else than their writer thinks. They keep their meaning: scripts rely on it.</summary>
+/// <summary>Refuses values of options that would mean something other than what their writer intends.</summary>
 internal static class Ambiguities
 {
-    /// <summary>One sentence for each, which says how it is read.</summary>
-    public static IEnumerable<string> In(ParseResult parsed) =>
-        from result in parsed.CommandResult.Children.OfType<OptionResult>()
-        from token in result.Tokens
-        let meaning = MeaningOf(result.Option, token.Value)
-        where meaning is not null
-        select $"{result.Option.Name} '{token.Value}' {meaning}";
-
-    private static string? MeaningOf(Option option, string text) => option.Name switch
+    /// <summary>Throws <see cref="ArgumentException"/> for the first such value.</summary>
+    public static void Refuse(ParseResult parsed)
     {
-        "--prefix" when text.EndsWith('*') => $"is read as the keys that start with exactly this text, including the '*'. A prefix needs no '*': write '{text.TrimEnd('*')}'.",
-        "--read" or "--write" when text.Split('/', 2) is [var keyspace, var prefix] =>
-            prefix.Contains('*') ? $"permits only keys with the character '*' at this place. For all keys with a prefix, write '{keyspace}/{prefix.Split('*')[0]}'; for the character, %2A."
-            : prefix.Contains(',') ? $"is read as one prefix with a comma in it. For several, repeat {option.Name}; for the character, write %2C."
+        foreach (var result in parsed.CommandResult.Children.OfType<OptionResult>())
+        {
+            foreach (var token in result.Tokens)
+            {
+                if (ProblemOf(result.Option.Name, token.Value) is { } problem)
+                {
+                    throw new ArgumentException($"{result.Option.Name} '{token.Value}' {problem}");
+                }
+            }
+        }
+    }
+
+    private static string? ProblemOf(string option, string text) => option switch
+    {
+        "--prefix" when text.EndsWith('*') =>
+            $"is not a pattern. For keys that have a '*' there, add their next character. For all keys with the prefix, write {Shell.Word(text.TrimEnd('*'))}",
+        "--read" or "--write" or "--evaluate" when text.Split('/', 2) is [var keyspace, var prefix] =>
+            prefix.Contains('*') ? $"is not a pattern. For the character '*', write %2A. For all keys with the prefix, write {Shell.Word($"{keyspace}/{prefix.Split('*')[0]}")}"
+            : prefix.Contains(',') ? $"has a comma. For several prefixes, repeat {option}. For the character, write %2C."
             : null,
         "--host" when Uri.CheckHostName(text.StartsWith("*.", StringComparison.Ordinal) ? text[2..] : text) == UriHostNameType.Unknown =>
-            "is read as one host name, which no client will match. Leave out scheme and port, and repeat --host for several.",
-        _ when option.HelpName == Moment.HelpName && Moment.TimeIfAmbiguous(text) is { } time =>
-            string.Create(CultureInfo.InvariantCulture, $"is read as {time:d MMMM yyyy, HH:mm:ss zzz}. Write a time as 2026-01-31T12:00:00Z, or how long ago as 15m."),
+            "is not a host name. Leave out the scheme and the port, and repeat --host for several names.",
         _ => null,
     };
 }

@@ -15,8 +15,7 @@ internal static class Confirmation
             return;
         }
 
-        await run.Errors.WriteAsync($"{consequence} Type '{name}' to confirm: ");
-        await run.Errors.FlushAsync(run.Cancellation);
+        run.Errors.Ask($"{consequence} Type '{name}' to confirm: ");
 
         // A read of a terminal cannot be cancelled.
         var typed = await Task.Run(() => new StreamReader(run.Around.Input()).ReadLine()).WaitAsync(run.Cancellation);

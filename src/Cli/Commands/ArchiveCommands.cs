@@ -45,7 +45,7 @@ internal static class ArchiveCommands
 
         var table = new TextTable(("name", 0), ("size", 0), ("content", 0));
         archives.ForEach(archive => table.Add(archive.Name, StatusCommand.Size(DataArchives.BytesOf(archive)), ContentOf(archive)));
-        run.WriteLine(archives.Count == 0 ? $"no archives in {data}" : table.Render(width: null).TrimEnd('\n'));
+        run.WriteLines(archives.Count == 0 ? $"no archives in {Terminal.Line(data)}" : table.Render(width: null).TrimEnd('\n'));
         return ExitCodes.Ok;
     }
 

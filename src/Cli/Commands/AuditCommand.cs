@@ -202,8 +202,9 @@ internal static class AuditCommand
             }
             else
             {
-                var by = Author.Shown(changed.Principal ?? "-") + (withKeyspace ? $"\t{changed.Keyspace ?? "-"}" : "");
-                run.WriteLine($"{at:u}\t{changed.Revision}\t{by}\t{what}\t{key}{(changed.OverriddenGuards is { } guards ? $"\toverrode {guards}" : "")}");
+                string[] place = withKeyspace ? [changed.Keyspace ?? "-"] : [];
+                string[] overridden = changed.OverriddenGuards is { } guards ? [$"overrode {guards}"] : [];
+                run.WriteRow([$"{at:u}", $"{changed.Revision}", Author.Shown(changed.Principal ?? "-"), .. place, what, $"{key}", .. overridden]);
             }
         }
     }

@@ -91,7 +91,7 @@ internal static class ExportCommand
         await buffered.FlushAsync();
         foreach (var (flag, segment) in part?.FindUnaccompanied() ?? [])
         {
-            run.Warn(NamedFlag.Shown($"the export has the flag '{flag}' without its segment '{segment}'. To move both, use qs flag copy."));
+            run.Warn($"the export has the flag '{flag}' without its segment '{segment}'. To move both, use qs flag copy.");
         }
 
         return count;

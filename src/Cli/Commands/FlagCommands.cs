@@ -137,12 +137,12 @@ internal static class FlagCommands
                 if (run.Json)
                 {
                     var line = new { flag = name, state, filters, variants, revision = row.Entry.Revision.Value, description = words.Text };
-                    run.WriteLine(JsonSerializer.Serialize(line, Compact));
+                    run.WriteLines(JsonSerializer.Serialize(line, Compact));
                 }
                 else
                 {
                     string[] cells = [name, state, string.Join(", ", filters), string.Join(", ", variants), state is "on" or "segment" ? words.Now : ""];
-                    table.Add([.. cells.Take(4 + forPeople.Length).Select(NamedFlag.Shown)]);
+                    table.Add([.. cells.Take(4 + forPeople.Length)]);
                 }
             }
 
@@ -181,7 +181,7 @@ internal static class FlagCommands
                 return ExitCodes.Error;
             }
 
-            run.WriteLine(FlagDocument.TextOf(document.Json, isIndented: !run.Json));
+            run.WriteLines(FlagDocument.TextOf(document.Json, isIndented: !run.Json));
             await named.TellAsync(flag);
             return flag.Fault is null ? ExitCodes.Ok : ExitCodes.Error;
         });
@@ -368,7 +368,8 @@ internal static class FlagCommands
             }
             else if (result.Problem is null)
             {
-                run.WriteLine($"{(result.IsEnabled ? "on" : "off")}\t{result.Variant}\t{Encoding.UTF8.GetString(result.Value ?? [])}".TrimEnd('\t'));
+                string[] cells = [result.IsEnabled ? "on" : "off", result.Variant ?? "", Encoding.UTF8.GetString(result.Value ?? [])];
+                    run.WriteRow(cells[..(Array.FindLastIndex(cells, cell => cell.Length > 0) + 1)]);
             }
 
             return result.Problem is null ? ExitCodes.Ok : throw new InvalidDataException($"The flag '{name}' is invalid: {result.Problem}.");

@@ -4,6 +4,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Differences;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Rollouts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -37,7 +38,7 @@ internal static class FlagCopyCommand
             {
                 return await target.ReportAsync(
                     await copy.CommitAsync(target.Keyspace, parsed.GetValue(overrideGuard), run.Cancellation),
-                    NamedFlag.Shown($"copied {name}"), [.. copy.Steps.Select(step => new WrittenKey(step.After.Key, Exists: true))]);
+                    $"copied {name}", [.. copy.Steps.Select(step => new WrittenKey(step.After.Key, Exists: true))]);
             }
 
             var differs = copy.Steps.Any(step => step.IsChange);
@@ -58,7 +59,7 @@ internal static class FlagCopyCommand
         }
         catch (ArgumentException e)
         {
-            throw new ArgumentException(NamedFlag.Shown(e.Message), e);
+            throw new ArgumentException(e.Message, e);
         }
     }
 
@@ -67,10 +68,10 @@ internal static class FlagCopyCommand
         foreach (var (before, after) in copy.Steps.Where(step => step.IsChange))
         {
             var (old, next) = (before is null ? null : NamedFlag.Describe(before.Read()).Text, NamedFlag.Describe(after.Read()).Text);
-            var detail = $"\n  after:  {NamedFlag.Shown(next)}";
+            var detail = $"\n  after:  {Terminal.Line(next)}";
             if (old is not null)
             {
-                detail = $"\n  before: {NamedFlag.Shown(old)}{detail}\n  definition:"
+                detail = $"\n  before: {Terminal.Line(old)}{detail}\n  definition:"
                     + await ValueDifference.DescribeAsync(before!.Entry, after.Entry, run.Cancellation);
             }
 
@@ -83,7 +84,7 @@ internal static class FlagCopyCommand
 
         foreach (var warning in copy.Warnings)
         {
-            run.Warn(NamedFlag.Shown(warning));
+            run.Warn(warning);
         }
     }
 }

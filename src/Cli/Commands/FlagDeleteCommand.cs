@@ -47,12 +47,12 @@ internal static class FlagDeleteCommand
             if (result.Status == CommitStatus.Committed && IsOnNowOrLater(stored.Read(), run.Time.GetUtcNow()))
             {
                 var key = $"{stored.Key}".Replace("'", @"'\''", StringComparison.Ordinal);
-                run.Warn(NamedFlag.Shown($"the flag '{stored.Name}' was on, so an application that still asks for it loses the feature. "
+                run.Warn($"the flag '{stored.Name}' was on, so an application that still asks for it loses the feature. "
                     + "An undo brings it back, but also resets each other key that starts with the same text. "
-                    + $"For a preview, run: qs undo {target.Keyspace.Name} '{key}' --to {result.Revision.Value - 1}"));
+                    + $"For a preview, run: qs undo {target.Keyspace.Name} '{key}' --to {result.Revision.Value - 1}");
             }
 
-            return await target.ReportAsync(result, NamedFlag.Shown($"deleted {stored.Name}"), new WrittenKey(stored.Key, Exists: false));
+            return await target.ReportAsync(result, $"deleted {stored.Name}", new WrittenKey(stored.Key, Exists: false));
         });
     }
 
@@ -63,7 +63,7 @@ internal static class FlagDeleteCommand
     {
         if (use.FlagsOf(segment) is [_, ..] flags)
         {
-            var problem = NamedFlag.Shown($"The segment '{segment}' is used by {SegmentUse.Listed(flags)}.");
+            var problem = $"The segment '{segment}' is used by {SegmentUse.Listed(flags)}.";
             if (!isForced)
             {
                 throw new ArgumentException($"{problem} Nothing was deleted. Take it out of each flag first, or add --force.");

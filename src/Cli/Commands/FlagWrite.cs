@@ -37,9 +37,9 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         {
             return await _change.WriteAsync(mustExist);
         }
-        catch (Exception e) when (e is InvalidDataException or ArgumentException && NamedFlag.Shown(e.Message) != e.Message)
+        catch (Exception e) when (e is InvalidDataException or ArgumentException && e.Message != e.Message)
         {
-            var shown = NamedFlag.Shown(e.Message);
+            var shown = e.Message;
             throw e is ArgumentException ? new ArgumentException(shown) : new InvalidDataException(shown);
         }
     }
@@ -63,13 +63,13 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         var (stored, keyspace) = (written.Stored!, target.Keyspace.Name);
         if (problem is not null)
         {
-            run.Warn(NamedFlag.Shown($"'{stored.Name}' had other edits, which were not pushed and may be missing in '{keyspace}' now. "
-                + $"{problem} To see them, run 'qs get {keyspace} {stored.Name} --at {stored.Entry.Revision}'."));
+            run.Warn($"'{stored.Name}' had other edits, which were not pushed and may be missing in '{keyspace}' now. "
+                + $"{problem} To see them, run 'qs get {keyspace} {stored.Name} --at {stored.Entry.Revision}'.");
         }
         else if (hadEdits)
         {
             await run.Errors.WriteLineAsync(
-                NamedFlag.Shown($"qs: '{stored.Name}' has other edits, which were not pushed. They stay in '{keyspace}'."));
+                $"qs: '{stored.Name}' has other edits, which were not pushed. They stay in '{keyspace}'.");
         }
     }
 }

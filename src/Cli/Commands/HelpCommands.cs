@@ -24,7 +24,7 @@ internal static class HelpCommands
         return add(verb, (parsed, run) =>
         {
             var words = WordsOf(parsed.RootCommandResult.Command, "qs", []).ToList();
-            run.WriteLine(parsed.GetRequiredValue(shell).ToLowerInvariant() switch
+            run.WriteLines(parsed.GetRequiredValue(shell).ToLowerInvariant() switch
             {
                 "bash" => Bash(words),
                 "zsh" => "(( $+functions[compdef] )) || { autoload -U compinit && compinit; }\nautoload -U bashcompinit && bashcompinit\n" + Bash(words),

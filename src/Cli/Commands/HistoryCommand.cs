@@ -61,23 +61,23 @@ internal static class HistoryCommand
             return;
         }
 
-        var what = version switch
+        string[] what = version switch
         {
-            { Entry: { } entry } => $"put\t{ScanCommand.Text(entry)}",
-            { DeletedPrefix: { } prefix } => $"prefixDeleted\t{prefix}",
-            _ => "deleted",
+            { Entry: { } entry } => ["put", ScanCommand.Text(entry)],
+            { DeletedPrefix: { } prefix } => ["prefixDeleted", $"{prefix}"],
+            _ => ["deleted"],
         };
         var by = Author.Shown(version.Principal ?? "-");
-        run.WriteLine($"{(version.CommittedAt is { } at ? $"{at:u}" : "-")}\t{version.Revision}\t{by}\t{what}{MarkOf(version)}");
+        run.WriteRow([version.CommittedAt is { } at ? $"{at:u}" : "-", $"{version.Revision}", by, .. what, .. MarkOf(version)]);
     }
 
-    private static string MarkOf(KeyVersion version) => version.Rollout switch
+    private static string[] MarkOf(KeyVersion version) => version.Rollout switch
     {
-        VersionOutcome.Pending => "\t(not served yet)",
-        VersionOutcome.TakenBack => "\t(taken back)",
-        VersionOutcome.NeverServed => "\t(never served)",
-        VersionOutcome.Unknown => "\t(not known whether it was served)",
-        _ => "",
+        VersionOutcome.Pending => ["(not served yet)"],
+        VersionOutcome.TakenBack => ["(taken back)"],
+        VersionOutcome.NeverServed => ["(never served)"],
+        VersionOutcome.Unknown => ["(not known whether it was served)"],
+        _ => [],
     };
 
     /// <summary>As an event of <c>qs watch</c>, without the key: these are no changes to repeat.</summary>

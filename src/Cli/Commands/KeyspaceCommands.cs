@@ -83,7 +83,7 @@ internal static class KeyspaceCommands
     }
 
     /// <summary>A line for each 100,000 keys.</summary>
-    private sealed class KeyProgress(TextWriter errors) : IProgress<long>
+    private sealed class KeyProgress(Streams.ErrorOutput errors) : IProgress<long>
     {
         private const int Step = 100_000;
 

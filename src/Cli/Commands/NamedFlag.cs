@@ -24,12 +24,12 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     {
         if (flag.Problem is { } problem)
         {
-            run.Warn(Shown($"the {flag.Kind} '{flag.Name}' is invalid: {problem}."));
+            run.Warn($"the {flag.Kind} '{flag.Name}' is invalid: {problem}.");
         }
 
         foreach (var warning in flag.Warnings)
         {
-            run.Warn(Shown($"'{flag.Name}': {warning}"));
+            run.Warn($"'{flag.Name}': {warning}");
         }
     }
 
@@ -38,7 +38,7 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     {
         if (!run.Json)
         {
-            run.Errors.WriteLine(Shown(text));
+            run.Errors.WriteLine(text);
         }
     }
 
@@ -65,12 +65,7 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
         new FlagFinder(_keyspace, prefixes, ReadOptions.Session).FindAsync(name, run.Cancellation);
 
     public async Task<int> NotFoundAsync() =>
-        Removal.NotFound(run, Shown($"The flag '{name}' does not exist. {await SuggestAsync() ?? "See qs flag list."}"));
-
-    /// <summary>Names and definitions are the text of other users, and must not control the terminal.</summary>
-    public static string Shown(string text) => text.AsSpan().ContainsAnyExceptInRange(' ', '~')
-        ? string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"))
-        : text;
+        Removal.NotFound(run, $"The flag '{name}' does not exist. {await SuggestAsync() ?? "See qs flag list."}");
 
     /// <param name="before">Null for a new flag.</param>
     public async Task ExplainAsync(StoredFlag? before, Flag flag, FlagEdit edit)
@@ -93,7 +88,7 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
             warnings.AddRange(isSwitchedOff ? await AfterWriteAsync(() => FindOverridesAsync(flag.Name)) : []);
         }
 
-        warnings.ForEach(warning => run.Warn(Shown(warning)));
+        warnings.ForEach(warning => run.Warn(warning));
         if (!isSwitchedOff)
         {
             await TellAsync(flag);

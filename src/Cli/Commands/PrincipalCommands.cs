@@ -32,7 +32,7 @@ internal static class PrincipalCommands
                 }
                 else
                 {
-                    run.WriteLine(Text(caller, "principal") + string.Concat(caller.GetProperty("rights").EnumerateArray().Select(right => $"\n  {right}")));
+                    run.WriteLines(Text(caller, "principal") + string.Concat(caller.GetProperty("rights").EnumerateArray().Select(right => $"\n  {right}")));
                 }
 
                 return ExitCodes.Ok;

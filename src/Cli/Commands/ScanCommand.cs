@@ -115,7 +115,7 @@ internal static class ScanCommand
         }
         else
         {
-            run.WriteLine(row.Metadata is { } metadata ? $"{row.Key}\t{Text(metadata.Span)}" : row.Key.ToString());
+            run.WriteRow(row.Metadata is { } metadata ? [$"{row.Key}", Text(metadata.Span)] : [$"{row.Key}"]);
         }
     }
 
@@ -127,8 +127,8 @@ internal static class ScanCommand
         }
         else
         {
-            var line = $"{row.Key}\t{Text(row.Entry)}";
-            run.WriteLine(withMetadata ? $"{line}\t{Text(row.Entry.Metadata.Span)}" : line);
+            string[] cells = [$"{row.Key}", Text(row.Entry)];
+            run.WriteRow(withMetadata ? [.. cells, Text(row.Entry.Metadata.Span)] : cells);
         }
     }
 

@@ -8,7 +8,7 @@ namespace Quicksilver.Cli.Commands;
 internal static class SegmentWarnings
 {
     public static Task WarnAsync(this SegmentCheck check, Invocation run, string keyspace) => AdviseAsync(() =>
-        check.RunAsync(run.Client.Keyspace(keyspace), warning => run.Warn(NamedFlag.Shown(warning)), run.Cancellation));
+        check.RunAsync(run.Client.Keyspace(keyspace), warning => run.Warn(warning), run.Cancellation));
 
     /// <summary>For keys that have just been written, whose values the command does not have.</summary>
     public static Task WarnOfStoredAsync(Invocation run, string keyspace, IEnumerable<Key> keys) => AdviseAsync(async () =>

@@ -50,7 +50,7 @@ internal static class SizeCommand
         if (!run.Json)
         {
             var about = size.IsExact ? "" : "about ";
-            run.WriteLine(run.ForOutput(
+            run.WriteLines(run.ForOutput(
                 plain: $"{name}\t{about}{English.Count(size.Keys, "key")}\t{about}{English.Count(size.Bytes, "byte")}",
                 released: $"{name}\t{about}{size.Keys} keys\t{about}{size.Bytes} bytes"));
             return;

@@ -110,12 +110,12 @@ internal static class UndoCommand
     {
         if (await WarnAsync(run, plan) && plan.Steps.Count == 0)
         {
-            await run.Errors.WriteLineAsync(UndoSummary.OfPreview(plan));
+            await run.Errors.WriteLinesAsync(UndoSummary.OfPreview(plan));
             return ExitCodes.Ok;
         }
 
         var put = plan.Steps.Count(step => step.Version is not null);
-        await run.Errors.WriteLineAsync(run.ForErrors(
+        await run.Errors.WriteLinesAsync(run.ForErrors(
             plain: UndoSummary.OfPreview(plan, expired),
             released: plan.Steps.Count == 0
                 ? $"qs: nothing to undo: no key has changed since revision {plan.To}."

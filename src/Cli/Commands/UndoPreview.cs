@@ -37,7 +37,7 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
                         difference += run.ForErrors(plain: "\n  (the earlier value has expired, so the key will not exist)", released: "");
                     }
 
-                    await run.Errors.WriteLineAsync($"qs: '{NamedFlag.Shown(step.Key.ToString())}' would change:{difference}");
+                    await run.Errors.WriteLinesAsync($"qs: '{Terminal.Line(step.Key.ToString())}' would change:{difference}");
                 }
             }
         }
@@ -77,7 +77,7 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
         var what = step.Version is null ? "deleted" : "put";
         if (!run.Json)
         {
-            run.WriteLine($"{what}\t{step.Key}");
+            run.WriteRow(what, $"{step.Key}");
             return;
         }
 

@@ -87,7 +87,7 @@ internal static class WatchCommand
                     }
                     else
                     {
-                        run.WriteLine($"{happened.Cursor.Position.Revision}\tprogress\t{happened.Cursor}");
+                        run.WriteRow($"{happened.Cursor.Position.Revision}", "progress", $"{happened.Cursor}");
                     }
 
                     break;
@@ -115,13 +115,14 @@ internal static class WatchCommand
             return;
         }
 
-        run.WriteLine($"{changed.Revision}\t" + change switch
+        string[] what = change switch
         {
-            Change.Put put => $"put\t{put.Key}\t{ScanCommand.Text(put.Entry)}".TrimEnd('\t'),
-            Change.Deleted deleted => $"deleted\t{deleted.Key}",
-            Change.PrefixDeleted deleted => $"prefixDeleted\t{deleted.Prefix}",
+            Change.Put put => ScanCommand.Text(put.Entry) is [_, ..] value ? ["put", $"{put.Key}", value] : ["put", $"{put.Key}"],
+            Change.Deleted deleted => ["deleted", $"{deleted.Key}"],
+            Change.PrefixDeleted deleted => ["prefixDeleted", $"{deleted.Prefix}"],
             _ => throw new InvalidOperationException($"A change of type {change.GetType()} is unknown."),
-        });
+        };
+        run.WriteRow([$"{changed.Revision}", .. what]);
     }
 
     private static void WriteJson(Utf8JsonWriter json, WatchEvent.Changed changed, Change change)

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quicksilver.Cli.Apply;
-using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -208,7 +207,7 @@ internal sealed class ValueDifference
             ? [SizeOf(Encoding.UTF8.GetByteCount(text))]
             : text.Split('\n'))
         {
-            _output.Append("\n  ").Append(sign).Append(' ').AppendJoin('\t', line.Split('\t').Select(NamedFlag.Shown));
+            _output.Append("\n  ").Append(sign).Append(' ').AppendJoin('\t', line.Split('\t').Select(Terminal.Line));
         }
     }
 

@@ -78,7 +78,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     private void PrintPreview()
     {
         var next = plan.IsDryRun ? "." : ": say --yes to do it.";
-        run.Errors.WriteLine(run.ForErrors(
+        run.Errors.WriteLines(run.ForErrors(
             plain: Summary.OfPreview(isRefused: ForeseenRefusal is not null),
             released: $"qs: {_tally.Put} keys would be set, {_tally[RowOutcome.Deleted]} deleted, "
                 + $"{_tally[RowOutcome.Unchanged]} are as in the file. Nothing was changed{next}"));

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Model;
 
@@ -24,7 +23,7 @@ internal static class Preview
         }
         else
         {
-            run.WriteLine($"{what}\t{NamedFlag.Shown(key.ToString())}{detail}");
+            run.WriteLines($"{what}\t{Terminal.Line(key.ToString())}{detail}");
         }
     }
 }

@@ -65,7 +65,8 @@ internal static class BrowserFlow
         var (parameters, nonce) = (ParametersOf(issuer, scope), RandomNumberGenerator.GetHexString(32));
         parameters.Add("nonce", nonce);
         asked = await client.PrepareLoginAsync(parameters, run.Cancellation);
-        await run.Errors.WriteLineAsync($"Sign in with a browser:\n{asked.StartUrl}");
+        await run.Errors.WriteLineAsync("Sign in with a browser:");
+        await run.Errors.WriteLineAsync(asked.StartUrl);
         await run.Errors.WriteLineAsync($"Waiting at {redirect}. If the provider rejects that redirect URI, name the registered one with --redirect-uri.");
         if (run.Around.InputIsTyped && !HasBrowser(run))
         {

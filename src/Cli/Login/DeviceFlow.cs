@@ -38,7 +38,8 @@ internal static class DeviceFlow
 
         // The last name is that of Google.
         var address = IssuerCalls.HttpsUrl(code.VerificationUriComplete ?? code.VerificationUri ?? code.TryGet("verification_url")).AbsoluteUri;
-        await run.Errors.WriteLineAsync($"Open this address, and confirm the code {LoginException.Shown(code.UserCode)}:\n{address}");
+        await run.Errors.WriteLineAsync($"Open this address, and confirm the code {LoginException.Shown(code.UserCode)}:");
+        await run.Errors.WriteLineAsync($"{address}");
         var end = TimeProvider.System.GetUtcNow().AddSeconds(code.ExpiresIn ?? 600);
         var (seconds, failures) = (Math.Clamp(code.Interval, 1, 60), 0);
         do

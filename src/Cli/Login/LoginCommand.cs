@@ -183,7 +183,7 @@ internal sealed class LoginCommand(CommonOptions common)
         return usable switch
         {
             [var only] => only,
-            [] when problems.Count > 0 => throw new LoginException(string.Join("\nqs: ", problems), ExitCodes.Unavailable),
+            [] when problems.Count > 0 => throw new LoginException(string.Join(' ', problems), ExitCodes.Unavailable),
             [] => throw new LoginException("The node's region has no issuer at which people sign in. Add one with 'qs access issuer add'."),
             _ => throw new FormatException($"Choose an issuer with --issuer: {NamesOf(usable.Select(one => one.Issuer))}."),
         };

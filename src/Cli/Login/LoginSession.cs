@@ -53,7 +53,7 @@ internal sealed class LoginSession(LoginFile file, SavedLogin first)
 
             if (PrivateFiles.IsExposed(file.Location))
             {
-                await around.Errors.WriteLineAsync($"qs: warning: Other users have access to your sign-in. Run: chmod 600 '{file.Location}'");
+                await around.Messages.WriteLineAsync($"qs: warning: Other users have access to your sign-in. Run: chmod 600 {Shell.Word(file.Location)}");
             }
 
             if (!File.Exists(file.AuthoritiesPath))
@@ -67,7 +67,7 @@ internal sealed class LoginSession(LoginFile file, SavedLogin first)
             if (Needs.Of(parsed).Changes)
             {
                 var cluster = saved.Cluster.Describe(gateways ?? saved.Cluster.Gateways);
-                await around.Errors.WriteLineAsync($"qs: using the sign-in to the {cluster}");
+                await around.Messages.WriteLineAsync($"qs: using the sign-in to the {cluster}");
             }
 
             return session;
@@ -75,7 +75,7 @@ internal sealed class LoginSession(LoginFile file, SavedLogin first)
         catch (LoginException e) when (saved is null && context is null && gateways is not null)
         {
             // The command may be for a cluster that needs no sign-in.
-            await around.Errors.WriteLineAsync($"qs: warning: {e.Message}");
+            await around.Messages.WriteLineAsync($"qs: warning: {e.Message}");
             return null;
         }
         catch (LoginException e) when (saved is not null && (context is not null || gateways is not null))

@@ -39,7 +39,7 @@ internal static class DiffCommand
         if (!run.Json)
         {
             var lines = withValues ? await ValueDifference.DescribeAsync(difference.Before, difference.After, run.Cancellation) : "";
-            run.WriteLine($"{change} {NamedFlag.Shown(difference.Key.ToString())}{lines}");
+            run.WriteLines($"{change} {Terminal.Line(difference.Key.ToString())}{lines}");
             return;
         }
 

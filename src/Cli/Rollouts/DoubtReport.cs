@@ -9,7 +9,7 @@ internal static class DoubtReport
 {
     /// <summary>One indented line for each doubt, each after a line break.</summary>
     public static string List(IEnumerable<RolloutDoubt> doubts) =>
-        string.Concat(doubts.Select(one => $"{Environment.NewLine}  {RolloutWords.Describe(one)}"));
+        string.Concat(doubts.Select(one => $"{Environment.NewLine}  {Terminal.Line(RolloutWords.Describe(one))}"));
 
     public static void Write(Utf8JsonWriter json, RolloutResult result)
     {

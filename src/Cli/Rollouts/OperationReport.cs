@@ -24,7 +24,7 @@ internal static class OperationReport
                     RolloutWords.Describe(one));
             }
 
-            run.WriteLine(table.Render(width: null).TrimEnd('\n'));
+            run.WriteLines(table.Render(width: null).TrimEnd('\n'));
             run.WriteLine("A request has failed if it got a server error, was aborted, or was far slower than usual.");
         }
     }

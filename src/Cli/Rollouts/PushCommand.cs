@@ -43,5 +43,5 @@ internal static class PushCommand
     /// <summary>Returns the exit code. The hub refuses if a key is no longer at its revision.</summary>
     public static Task<int> PushAsync(Invocation run, string name, IReadOnlyList<PushedKey> keys) => RolloutCommands.OrderAsync(
         run, name, new(OrderKind.Push) { Keys = keys },
-        NamedFlag.Shown($"pushed {string.Join(", ", keys.Select(key => Key.From(key.Key)))} to all rings of {name}"));
+        $"pushed {string.Join(", ", keys.Select(key => Key.From(key.Key)))} to all rings of {name}");
 }

@@ -37,7 +37,7 @@ internal static class Receipt
             {
                 foreach (var text in receipt.Details().Append(receipt.Summary(keyspace)))
                 {
-                    await run.Errors.WriteLineAsync($"qs: {NamedFlag.Shown(text)}");
+                    await run.Errors.WriteLineAsync($"qs: {text}");
                 }
 
                 if (key is null && receipt.Census.Latest.Count > 1)

@@ -99,7 +99,7 @@ internal static class RolloutReports
                         Write(run, name, state, done, result);
                         if (result.Doubts.Count > 0)
                         {
-                            await run.Errors.WriteLineAsync(
+                            await run.Errors.WriteLinesAsync(
                                 $"qs: Warning: the latest change passed with doubts.{DoubtReport.List(result.Doubts)}");
                         }
 
@@ -120,7 +120,7 @@ internal static class RolloutReports
                 var decision = state.AwaitsDecision
                     ? $"{DoubtReport.List(doubts)}{Environment.NewLine}qs: {RolloutWords.AdviceForDoubts(name)}"
                     : "";
-                await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}{decision}"));
+                await (text == said ? Task.CompletedTask : run.Errors.WriteLinesAsync($"qs: {name}: {Terminal.Line(said = text)}{decision}"));
             }
         }
 
@@ -190,12 +190,12 @@ internal static class RolloutReports
             table.Add($"{ring}", plan.Rings[ring - 1], RolloutNames.Ring(name, ring), RolloutWords.Describe(state, ring), since);
         }
 
-        run.WriteLine(table.Render(width: null).TrimEnd('\n'));
+        run.WriteLines(table.Render(width: null).TrimEnd('\n'));
         run.WriteLine(SetCommand.Describe(plan));
         OperationReport.Write(run, state);
         if (RolloutResult.OfLatest(state).Doubts is [_, ..] doubts)
         {
-            run.WriteLine($"Doubts:{DoubtReport.List(doubts)}");
+            run.WriteLines($"Doubts:{DoubtReport.List(doubts)}");
         }
 
         if (RolloutWords.DescribeUntested(state) is { } untested)

@@ -30,7 +30,7 @@ internal sealed class StagedWrites(Invocation run)
         {
             if (_keyspace is not null && await WriteOutlook.DescribeAsync(run.Client, _keyspace, [.. _keys], run.Cancellation) is { } text)
             {
-                await run.Errors.WriteLineAsync($"qs: {NamedFlag.Shown(text)}");
+                await run.Errors.WriteLineAsync($"qs: {text}");
                 await ScheduleWarnings.ReportAsync(run, _keyspace, _keys);
             }
         }

@@ -103,7 +103,7 @@ internal static class StagingCheck
         var census = await ReaderCensus.TakeAsync(connection, KeyspaceName.Parse(name), run.Deadline, run.Cancellation);
         var chosen = census.Instances
             .Where(one => RolloutNames.AsRing(one.Keyspace.Value) is { } ring && plan.Rings.ElementAtOrDefault(ring.Number - 1) == RolloutPlan.NoRegions)
-            .Select(one => NamedFlag.Shown($"{one.Name} ({one.Keyspace})")).ToList();
+            .Select(one => $"{one.Name} ({one.Keyspace})").ToList();
         return chosen.Count == 0 ? null
             : $"These instances read a ring by its name: {string.Join(", ", chosen.Take(NodeReach.MaxNamed))}"
                 + $"{(chosen.Count > NodeReach.MaxNamed ? " and more" : "")}. Settings and flags of version 0.5 go on with '{name}'. "

@@ -133,5 +133,5 @@ internal sealed class WriteTarget(Invocation run, string keyspace, string? pushe
     private static string RightsFor(string name) => $"--now needs the rights --read {name} --read {RolloutNames.Next(name)} "
         + $"--read {RolloutNames.Keyspace} --write {RolloutNames.Keyspace}/{name}/";
 
-    private void Say(string text) => run.Errors.WriteLine($"qs: {NamedFlag.Shown(text)}");
+    private void Say(string text) => run.Errors.WriteLine($"qs: {text}");
 }

@@ -34,7 +34,14 @@ internal sealed class ProgressLine(Invocation run) : IDisposable
             string?[] parts = [share is { } done ? Forecast.Describe(done, left) : null, amount?.Invoke()];
             var text = (step is null ? "" : $"{step}: ") + string.Join(", ", parts.OfType<string>());
             (_shownAt, _isThere) = (now, run.Around.ErrorsAreSeen);
-            run.Errors.Write(_isThere ? $"\r\e[K{text}" : $"qs: {text}{run.Errors.NewLine}");
+            if (_isThere)
+            {
+                run.Errors.Overwrite(text);
+            }
+            else
+            {
+                run.Errors.WriteLine($"qs: {text}");
+            }
         }
     }
 
@@ -45,7 +52,7 @@ internal sealed class ProgressLine(Invocation run) : IDisposable
         {
             if (_isThere)
             {
-                run.Errors.Write("\r\e[K");
+                run.Errors.Overwrite("");
                 _isThere = false;
             }
         }

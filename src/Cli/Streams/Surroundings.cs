@@ -5,6 +5,9 @@ namespace Quicksilver.Cli.Streams;
 /// <summary>Where a run of <c>qs</c> reads and writes, and who looks at it.</summary>
 internal sealed record Surroundings(Stream Output, TextWriter Errors)
 {
+    /// <summary>Writes to <see cref="Errors"/>.</summary>
+    public ErrorOutput Messages => new(Errors);
+
     /// <summary>Opens standard input; asked once at most.</summary>
     public Func<Stream> Input { get; init; } = StandardStreams.OpenInput;
 

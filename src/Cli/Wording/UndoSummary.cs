@@ -47,7 +47,7 @@ internal static class UndoSummary
             if (await FindAbsentAsync(keyspace, restored, run.Cancellation) is [var first, .. var more])
             {
                 var absent = $"{Count(more.Length + 1, "of them does", "of them do")} not exist now ('{first}'{(more is [] ? "" : ", ...")})";
-                return NamedFlag.Shown($"{general} {absent}. Values that have expired do not come back.");
+                return $"{general} {absent}. Values that have expired do not come back.";
             }
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)

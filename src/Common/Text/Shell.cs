@@ -19,7 +19,7 @@ internal static class Shell
             return text;
         }
 
-        if (!text.Any(IsInvisible))
+        if (!text.Any(Terminal.IsControl))
         {
             return $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
         }
@@ -27,7 +27,7 @@ internal static class Shell
         var word = new StringBuilder("$'");
         foreach (var c in text)
         {
-            if (IsInvisible(c) || c is '\'' or '\\' or '!')
+            if (Terminal.IsControl(c) || c is '\'' or '\\' or '!')
             {
                 // Octal has at most three digits in every shell, so a digit that follows stays a character of its own.
                 foreach (var part in Encoding.UTF8.GetBytes([c]))
@@ -43,7 +43,4 @@ internal static class Shell
 
         return word.Append('\'').ToString();
     }
-
-    /// <summary>True for a character that moves the cursor of a terminal, or changes the direction of the text around it.</summary>
-    public static bool IsInvisible(char c) => char.IsControl(c) || c is (>= '\u202a' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -59,7 +60,12 @@ internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> optio
         }
 
         using var text = new StringWriter(CultureInfo.InvariantCulture);
-        _formatter.Write(entry, _scopes, text);
+        var format = entry.Formatter;
+        _formatter.Write(
+            new LogEntry<TState>(
+                entry.LogLevel, entry.Category, entry.EventId, entry.State, entry.Exception,
+                (state, exception) => Terminal.Lines(format(state, exception))),
+            _scopes, text);
         queue.Offer(entry.LogLevel >= _firstOfErrors ? Console.Error : Console.Out, text.ToString());
     }
 

@@ -42,13 +42,20 @@ public sealed class WrittenInputTests(LiveNode node) : IDisposable
     }
 
     [Theory]
-    [InlineData("scan KS --prefix eu/*", "write 'eu/'")]
-    [InlineData("scan KS --prefix eu/", null)]
-    [InlineData("scan KS --at 01/02/2099", "is read as 2 January 2099")]
-    public async Task An_option_that_probably_means_something_else_is_reported(string line, string? warning)
+    [InlineData("scan KS --prefix eu/*", "write eu/")]
+    [InlineData("delete KS --prefix eu/*", "write eu/")]
+    [InlineData("access grant shop --read KS/eu/*", "/eu/")]
+    [InlineData("access grant shop --write KS/eu/,us/", "repeat --write")]
+    [InlineData("access grant shop --evaluate KS/eu*", "%2A")]
+    [InlineData("certificates node eu-0 --region eu --host a.example:443", "Leave out the scheme and the port")]
+    [InlineData("undo KS a --to 04/01/2027", "2026-01-31T12:00:00Z")]
+    [InlineData("scan KS --at 1.5", "2026-01-31T12:00:00Z")]
+    [InlineData("get KS a --at 14:30", "2026-01-31T12:00:00Z")]
+    public async Task An_option_with_two_meanings_is_refused(string line, string advice)
     {
-        var errors = (await node.QsAsync(line.Replace("KS", await node.KeyspaceAsync(), StringComparison.Ordinal).Split(' '))).Errors;
-        Assert.True(warning is null ? errors.Length == 0 : errors.Contains(warning, StringComparison.Ordinal), errors);
+        var run = await node.QsAsync(line.Replace("KS", await node.KeyspaceAsync(), StringComparison.Ordinal).Split(' '));
+        Assert.Equal((ExitCodes.Usage, ""), (run.Code, run.Output));
+        Assert.Contains(advice, run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -67,7 +67,7 @@ internal sealed class ConvertedFlag(string name, Dialect dialect, HashSet<Draw> 
         catch (Exception e) when (e is NotSupportedException or InvalidFlagException or ArgumentException or InvalidOperationException)
         {
             var why = e is InvalidOperationException ? "a field has a value of another type" : (e as InvalidFlagException)?.WithoutValues ?? e.Message;
-            return [new(line, null, $"the flag '{NamedFlag.Shown(name)}' cannot keep its meaning: {NamedFlag.Shown(why).TrimEnd('.')}")];
+            return [new(line, null, $"the flag '{name}' cannot keep its meaning: {why.TrimEnd('.')}")];
         }
     }
 

@@ -63,12 +63,12 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     public int Find(string name) => Names.Index().Where(one => one.Item.Equals(name.Trim(), StringComparison.OrdinalIgnoreCase)).ToList() switch
     {
         [var only] => only.Index,
-        [] => throw new FormatException($"it has no column '{NamedFlag.Shown(name)}'. Its columns are {List(Names)}."),
-        _ => throw new FormatException($"its header has the column '{NamedFlag.Shown(name)}' more than once. Rename one."),
+        [] => throw new FormatException($"it has no column '{name}'. Its columns are {List(Names)}."),
+        _ => throw new FormatException($"its header has the column '{name}' more than once. Rename one."),
     };
 
     public static string List(IEnumerable<string> names) =>
-        string.Join(", ", names.Take(30).Select(name => $"'{NamedFlag.Shown(name.Length > 40 ? name[..40] + "..." : name)}'"));
+        string.Join(", ", names.Take(30).Select(name => $"'{(name.Length > 40 ? name[..40] + "..." : name)}'"));
 
     /// <summary>The separator that gives most rows the number of columns.</summary>
     private static string ChooseSeparator(List<(string Separator, List<TextRow> Rows)> readings, int columns)
@@ -139,7 +139,7 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
 
         return !Array.TrueForAll(likeliest.Cells, TextRows.IsText)
             ? $"line {likeliest.Line} may be its header, and {likeliest.Problem}."
-            : $"it has no column '{NamedFlag.Shown(key)}'. Line {likeliest.Line} has {List(likeliest.Cells)}. "
+            : $"it has no column '{key}'. Line {likeliest.Line} has {List(likeliest.Cells)}. "
                 + "Name the column of the keys with --key-column. For a file without a header, name all columns, as in --columns key,value.";
     }
 }

@@ -94,7 +94,7 @@ internal sealed class CsvValues
         }
         catch (JsonException)
         {
-            throw new FormatException($"its column '{NamedFlag.Shown(_names[column])}' is not JSON, such as 1234.5, true or [\"a\"]");
+            throw new FormatException($"its column '{_names[column]}' is not JSON, such as 1234.5, true or [\"a\"]");
         }
     }
 }

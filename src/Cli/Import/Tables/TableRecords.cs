@@ -34,7 +34,7 @@ internal sealed class TableRecords(ImportContext context)
 
         return first.ValueHash == hash
             ? Warn(line, "it repeats an earlier line, and is imported once")
-            : new(line, null, $"its key '{NamedFlag.Shown(key)}' has another value on line {first.Line}. Remove one of the two lines");
+            : new(line, null, $"its key '{key}' has another value on line {first.Line}. Remove one of the two lines");
     }
 
     /// <summary>A line that has only a warning.</summary>
