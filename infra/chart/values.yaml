@@ -136,6 +136,8 @@ restore:
   at: ""
   # Makes another cluster, for a drill or for staging. Use it with a new release, whose backup is off or has its own url.
   copy: false
+  # Restores even if a running node has writes that the backup lacks. Those writes are lost, including revocations and kill switches.
+  acceptLoss: false
 
 # Lets pods use the tokens of their service accounts. This cluster becomes the issuer k8s-hub, or k8s-REGION by its first region.
 workloadIdentity: false

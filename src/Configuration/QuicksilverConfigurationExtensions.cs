@@ -55,17 +55,17 @@ public static class QuicksilverConfigurationExtensions
             });
     }
 
-    /// <summary>Adds the settings to an application without a host. The connection string is taken from the sources that were added before.</summary>
+    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before.</summary>
     /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
     public static IConfigurationBuilder AddQuicksilverConfiguration(this IConfigurationBuilder builder, string keyspace, params string[] prefixes) =>
         builder.AddQuicksilverConfiguration(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
 
-    /// <summary>Adds the settings to an application without a host. The connection string is taken from the sources that were added before, unless the options have one.</summary>
+    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before, unless the options have one.</summary>
     public static IConfigurationBuilder AddQuicksilverConfiguration(
         this IConfigurationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        UnboundSources.RefuseInHosts();
+        UnboundSources.WarnInHosts();
         return builder.Add(Create(builder, keyspace, configure));
     }
 

@@ -26,11 +26,13 @@ public sealed class OpenTrustRuleTests(IssuerCluster cluster) : IClassFixture<Is
         Assert.Empty(await FindAsync(cluster.PathOf("reader.key")));
 
         var message = Assert.Single(await FindAsync());
+        var (status, upgrade) = (await QsAsync("status"), await QsAsync("hub", "upgrade"));
+        Assert.Equal((0, 1), (status.ExitCode, upgrade.ExitCode));
+        Assert.All([status.Errors, upgrade.Errors], errors => Assert.Contains(message, errors, StringComparison.Ordinal));
 
         foreach (var command in message.Split("run: ")[1].Replace("=ID", "=8", StringComparison.Ordinal).Split(" && "))
         {
-            var run = await QsRun.StartAsync(
-                [.. ShellWords.Split(command).Skip(1), "--gateway", cluster.Live.Gateway("hub"), "--certificate", cluster.Certificate, "--timeout", "60"]);
+            var run = await QsAsync([.. ShellWords.Split(command).Skip(1)]);
             Assert.True(run.ExitCode == 0, run.Errors);
         }
 
@@ -39,6 +41,9 @@ public sealed class OpenTrustRuleTests(IssuerCluster cluster) : IClassFixture<Is
             "github ref=R&D%20100%25 repository_id=7\nidp sub=deploy\ngithub ref=R&D%20100%25 repository_id=8",
             (await cluster.RunAsync("get quicksilver.access trust/deploy")).Trim());
     }
+
+    private Task<QsRun> QsAsync(params string[] words) =>
+        QsRun.StartAsync([.. words, "--gateway", cluster.Live.Gateway("hub"), "--certificate", cluster.Certificate, "--timeout", "60"]);
 
     private async Task StoreAsync(string rules)
     {

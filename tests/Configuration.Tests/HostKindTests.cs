@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 using Quicksilver.Client;
@@ -70,16 +71,15 @@ public sealed class HostKindTests(Node node) : IClassFixture<Node>
     }
 
     [Fact]
-    public void Settings_that_only_the_configuration_has_stop_the_host()
+    public async Task Settings_that_only_the_configuration_has_get_a_warning()
     {
-        string[] args = [.. Args, "--ConnectionStrings:quicksilver=none"];
-        var classic = Host.CreateDefaultBuilder(args).ConfigureAppConfiguration(settings => settings.AddQuicksilverConfiguration("shop"));
-        var web = WebApplication.CreateBuilder(args);
-        web.Configuration.AddQuicksilverConfiguration("shop");
+        await SeedAsync();
+        using var log = new LogLines();
 
-        Assert.All(
-            [Record.Exception(classic.Build), Record.Exception(web.Build)],
-            failure => Assert.Contains("on the host's builder", failure?.Message, StringComparison.Ordinal));
+        using var host = Host.CreateDefaultBuilder(Args).ConfigureLogging(logging => logging.AddProvider(log))
+            .ConfigureAppConfiguration(settings => settings.AddQuicksilverConfiguration("shop", Patient)).Build();
+
+        Assert.True(log.Has("was added only to the configuration"));
     }
 
     [Fact]

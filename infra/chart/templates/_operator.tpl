@@ -80,6 +80,7 @@ restorePod: {{- include "quicksilver.backupPod" (list . list "restore") | ninden
 {{- with .Values.restore }}
 {{- if .name }}
 {{- $options := .copy | ternary (list "--copy") list }}
+{{- if .acceptLoss }}{{ $options = append $options "--accept-loss" }}{{ end }}
 {{- if .at }}{{ $options = concat $options (list "--at" (include "quicksilver.text" .at)) }}{{ end }}
 restore: { name: {{ include "quicksilver.text" .name | quote }}, options: {{ toJson $options }} }
 {{- end }}

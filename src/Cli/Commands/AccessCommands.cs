@@ -49,11 +49,7 @@ internal static class AccessCommands
         private readonly Option<string[]> _manage = new("--manage") { Description = "Create, change and delete these keyspaces; '*' stands for any characters", HelpName = "KEYSPACE" };
         private readonly Option<bool> _operate = new("--operate") { Description = "See the state of nodes, and the names of all keyspaces" };
         private readonly Option<bool> _access = new("--access") { Description = "Read and change access rights" };
-
-        private readonly Option<bool> _openPrefix = new("--open-prefix")
-        {
-            Description = "Confirm a prefix that ends in a letter or digit: shop/tenant1 also permits shop/tenant10",
-        };
+        private readonly Option<bool> _openPrefix = OpenPrefix.Option();
 
         private readonly Dictionary<AccessRight, Option<bool>> _ofCluster = new()
         {

@@ -205,7 +205,12 @@ internal static class CertificateCommands
         {
             using var renewed = authority.ReplaceKey($"{name}.pem", life, out var archived);
             Tell(run, directory, renewed, "made a new key and", name);
-            run.Errors.WriteLine($"The old certificate is valid until you run: qs certificates revoke {archived}");
+            if (new HeldCertificate(renewed, Path.Combine(directory, $"{name}.pem")) is { Origin: CertificateOrigin.HubMachine } held)
+            {
+                run.Errors.WriteLine($"{CertificateAdvice.AfterNewKey(held)}.");
+            }
+
+            run.Errors.WriteLine($"The old certificate is valid until you run: qs certificates revoke {Shell.Word(archived)}");
         }
 
         return ExitCodes.Ok;

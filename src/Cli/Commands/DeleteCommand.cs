@@ -21,6 +21,7 @@ internal static class DeleteCommand
         };
         var prefix = new Option<string?>("--prefix") { Description = "Instead of a key: all keys with this prefix, at one revision; at most 100,000" };
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it, --prefix only counts the keys" };
+        var openPrefix = OpenPrefix.Option();
         var keyBase64 = ValueCommands.KeyIsBase64();
         var ifRevision = ValueCommands.IfRevision();
         var overrideGuard = ValueCommands.OverrideGuard();
@@ -31,7 +32,7 @@ internal static class DeleteCommand
                 "delete", Needs.Write, "Deletes a key, or all keys with a prefix", "qs delete flags checkout",
                 "qs delete flags --prefix shop/ --yes")
             {
-                keyspace, key, prefix, yes, keyBase64, ifRevision, overrideGuard, operationId, now,
+                keyspace, key, prefix, yes, openPrefix, keyBase64, ifRevision, overrideGuard, operationId, now,
             },
             async (parsed, run) =>
             {
@@ -48,7 +49,7 @@ internal static class DeleteCommand
                     (null, { } all) when options.IfRevision is not null || parsed.GetValue(keyBase64) =>
                         throw new ArgumentException("--if-revision and --key-base64 cannot be combined with --prefix."),
                     (null, "") => throw new ArgumentException("The prefix is empty. To delete all keys, delete the keyspace: qs keyspace delete."),
-                    (null, { } all) => DeletePrefixAsync(run, asked, Key.From(all), parsed.GetValue(yes), options),
+                    (null, { } all) => DeletePrefixAsync(run, asked, Key.From(all), parsed.GetValue(yes), parsed.GetValue(openPrefix), options),
                     _ => throw new ArgumentException("Name either a key or a --prefix."),
                 };
                 return await deleting;
@@ -64,9 +65,15 @@ internal static class DeleteCommand
         return code;
     }
 
-    private static async Task<int> DeletePrefixAsync(Invocation run, WriteTarget target, Key prefix, bool isSure, WriteOptions options)
+    private static async Task<int> DeletePrefixAsync(
+        Invocation run, WriteTarget target, Key prefix, bool isSure, bool mayBeOpen, WriteOptions options)
     {
         var keyspace = target.Keyspace;
+        if (!mayBeOpen)
+        {
+            await OpenPrefix.ThrowIfAmbiguousAsync(run, keyspace, prefix);
+        }
+
         List<WrittenKey> pushed = target.PushedTo is null ? [] : await target.ListServedAsync(prefix.Memory)
             .Union(target.ListAsync(keyspace.Name.Value, prefix.Memory)).Take(RolloutOrder.MaxPushedKeys + 1)
             .Select(key => new WrittenKey(key, Exists: false)).ToListAsync(run.Cancellation);

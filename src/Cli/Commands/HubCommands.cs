@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -170,6 +171,11 @@ internal static class HubCommands
             "qs hub upgrade"),
         async (_, run) =>
         {
+            if (await OpenTrustRules.FindAsync(run) is [_, ..] open)
+            {
+                return await RefuseAsync(run, $"The hub was not upgraded, because strangers can get rights.\n{string.Join('\n', open)}");
+            }
+
             await using var administrator = run.HubAdministrator;
             var refusal = await administrator.UpgradeAsync(Longer(run.Deadline), run.Cancellation);
             refusal ??= await UpgradeCheck.FindOldLeaderAsync(run);
@@ -222,7 +228,7 @@ internal static class HubCommands
 
     internal static async Task<int> RefuseAsync(Invocation run, string refusal)
     {
-        await run.Errors.WriteLineAsync($"qs: {refusal}");
+        await run.Errors.WriteLinesAsync($"qs: {refusal}");
         return ExitCodes.Error;
     }
 

@@ -2,8 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -64,7 +66,28 @@ internal static class StatusCommand
             await run.Errors.WriteLineAsync("qs: The cluster is degraded: a write may not reach every node.");
         }
 
-        return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
+        if (inspection.IsDegraded)
+        {
+            return ExitCodes.Unavailable;
+        }
+
+        await NameOpenRulesAsync(run);
+        return ExitCodes.Ok;
+    }
+
+    private static async Task NameOpenRulesAsync(Invocation run)
+    {
+        try
+        {
+            foreach (var rule in await OpenTrustRules.FindAsync(run))
+            {
+                await run.Errors.WriteLineAsync($"qs: attention: {rule}");
+            }
+        }
+        catch (QuicksilverException)
+        {
+            // The status of the nodes is complete without the rules.
+        }
     }
 
     private static void WriteTable(Invocation run, IReadOnlyList<NodeStatus> nodes)

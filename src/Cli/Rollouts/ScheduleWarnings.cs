@@ -27,7 +27,7 @@ internal static class ScheduleWarnings
                 run.Warn(
                     $"'{flag.Name}' changes by its schedule on {FlagWords.Time(at, TimeZoneInfo.Local)}. If the rings bake before that "
                     + "time, no ring will test this, and it then takes effect in all regions at the same moment. "
-                    + $"To test it ring by ring, leave out the schedule, and run 'qs flag on {next} {flag.Name}' or 'off' at that time.");
+                    + $"To test it ring by ring, leave out the schedule, and run 'qs flag on {next} {Shell.Word(flag.Name)}' or 'off' at that time.");
             }
         }
         catch (QuicksilverException)

@@ -33,8 +33,11 @@ internal static class OutputFile
         try
         {
             // On disk before it gets its name: after a power failure there must be no empty file in the place of an old one.
-            await using (var stream = ServiceUser.Use(
-                path, () => new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.None, 1, FileOptions.WriteThrough)))
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = 1, Options = FileOptions.WriteThrough,
+            };
+            await using (var stream = ServiceUser.Use(path, () => PrivateFiles.Open(partial, options)))
             {
                 PrivateFiles.CopyMode(target, stream.SafeFileHandle);
                 await write(stream);

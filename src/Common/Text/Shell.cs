@@ -21,7 +21,10 @@ internal static class Shell
 
         if (!text.Any(Terminal.IsControl))
         {
-            return $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+            // Double quotes are easier to read inside the single quotes that a sentence puts around a command.
+            return text.Contains(' ') && !text.AsSpan().ContainsAny("$`\"\\!")
+                ? $"\"{text}\""
+                : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
         }
 
         var word = new StringBuilder("$'");

@@ -64,4 +64,7 @@ internal static partial class Log
 
     [LoggerMessage(32, LogLevel.Warning, "The feature flag '{Flag}' draws by the attribute '{Attribute}', but was evaluated without it. Give it in WithAttributes or IFlagSegments.ContextOf")]
     public static partial void FlagLacksAttribute(this ILogger logger, string flag, string attribute);
+
+    [LoggerMessage(30, LogLevel.Warning, "Keyspace '{Keyspace}' was added only to the configuration, so the application's validators, health checks and failing requests cannot stop a bad change. Call AddQuicksilverConfiguration on the host's builder instead")]
+    public static partial void NotBoundToHost(this ILogger logger, string keyspace);
 }

@@ -2,18 +2,19 @@ using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Quicksilver.Configuration;
 
 /// <summary>
-/// Stops a host whose settings were added to its configuration without its services, because no validator, health check or
-/// failing request could stop a bad change. It learns of the host from the event with which .NET announces each one.
+/// Warns of settings that were added to a host's configuration without its services, so that its validators cannot protect it. Such
+/// a source has no logger either. It gets one from the event with which .NET announces each host.
 /// </summary>
 internal sealed class UnboundSources : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
     private static readonly Lazy<IDisposable> s_subscription = new(() => DiagnosticListener.AllListeners.Subscribe(new UnboundSources()));
 
-    public static void RefuseInHosts() => _ = s_subscription.Value;
+    public static void WarnInHosts() => _ = s_subscription.Value;
 
     public void OnNext(DiagnosticListener value)
     {
@@ -30,11 +31,10 @@ internal sealed class UnboundSources : IObserver<DiagnosticListener>, IObserver<
             return;
         }
 
-        if (root.Providers.OfType<SettingsProvider>().FirstOrDefault(provider => !provider.Plan.Host.IsExpected) is { } unbound)
+        foreach (var plan in root.Providers.OfType<SettingsProvider>().Select(provider => provider.Plan).Where(plan => !plan.Host.IsExpected))
         {
-            throw new InvalidOperationException(
-                $"Keyspace '{unbound.Plan.Keyspace}' was added only to the configuration, so the application's validators cannot stop a bad "
-                + "change. Call AddQuicksilverConfiguration on the host's builder, and not on its Configuration or in ConfigureAppConfiguration.");
+            (plan.Logger as DeferredLogger)?.Attach(host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
+            plan.Logger.NotBoundToHost(plan.Keyspace);
         }
     }
 

@@ -80,12 +80,12 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
         }
     }
 
-    public void Write(UserChange change, string outcome, long? revision = null, OperationId? operation = null) => LogChange(_logger, JsonSerializer.Serialize(
+    public void Write(UserChange change, string outcome, long? revision = null, OperationId? operation = null) => LogChange(_logger, Terminal.Line(JsonSerializer.Serialize(
         new
         {
             by = change.By, what = change.What, keyspace = change.Keyspace, keys = change.Keys, condition = change.Condition, outcome, revision, operation = operation?.ToString(),
         },
-        Json));
+        Json)));
 
     [LoggerMessage(1, LogLevel.Information, "{Change}")]
     private static partial void LogChange(ILogger logger, string change);

@@ -56,7 +56,8 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
     }
 
     private static DateTimeOffset? TimeOf(Parameters asked, string name) => asked.Text(name) is not { } text ? null
-        : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time
+        : text is [_, _, _, _, '-', ..]
+            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time
         : throw new BadRequestException($"'{name}' must be a time, such as 2030-01-07T09:00:00Z.");
 
     /// <param name="Until">The first time that is not in the period.</param>

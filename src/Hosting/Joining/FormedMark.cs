@@ -39,7 +39,7 @@ internal sealed class FormedMark(string membersFile)
         var advice = Directory.Exists(Path.Combine(data, BackupReader.RestoreDirectory))
             ? "its restore is unfinished, or this user cannot read it. Let qs restore finish, and then repeat init or join."
             : "no member has data, but this hub has run before. If a disk is missing, mount it. If the data is lost, stop one member, "
-                + $"empty its data directory, and run 'qs restore BACKUP {RepeatAdvice.Quoted(data)}' there. "
+                + $"empty its data directory, and run 'qs restore BACKUP {Shell.Word(data)}' there. "
                 + "Then repeat init or join on each member. "
                 + "A replica can supply the backup (backup.md#recover-from-the-loss-of-the-hub-majority). "
                 + $"To start a new, empty cluster instead, delete {_path} on each member.";

@@ -44,8 +44,7 @@ internal sealed record Refusal(string What, string? Right = null) : Verdict
     public static Refusal ToRead(string keyspace)
     {
         var shown = Names.Shown(keyspace);
-        var argument = keyspace.Contains('*') ? $"'{shown}'" : shown;
-        return new($"read keyspace '{shown}'", keyspace == AccessRows.Keyspace.Value ? "--access" : $"--read {argument}");
+        return new($"read keyspace '{shown}'", keyspace == AccessRows.Keyspace.Value ? "--access" : $"--read {Shell.Word(shown)}");
     }
 
     /// <summary>The sentences for the caller and the log, with the commands that would give the right.</summary>

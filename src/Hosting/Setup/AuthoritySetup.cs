@@ -26,7 +26,7 @@ internal sealed class AuthoritySetup(SetupArguments arguments, MachineLayout lay
             throw new SetupException(arguments.AuthorityKey is null
                 ? $"{data} has data. For a restored hub, add --authority-key with the cluster's ca.key. "
                     + "For a new cluster, move the data away."
-                : $"{data} has no data, so this would be another cluster. Run 'qs restore BACKUP {data}' first.");
+                : $"{data} has no data, so this would be another cluster. Run 'qs restore BACKUP {Shell.Word(data)}' first.");
         }
 
         var exists = File.Exists(layout.Files.Authorities);

@@ -11,10 +11,10 @@ internal static class InvokedProgram
 {
     public static string ForShell() => string.Join(' ', Words().Select(Shell.Word));
 
-    public static string ForUnit() => string.Join(' ', Words().Select(ForService).Select(RepeatAdvice.Quoted));
+    public static string ForUnit() => string.Join(' ', Words().Select(ForService).Select(UnitFile.Quoted));
 
     /// <summary>The command without any links, as version 0.6 wrote it.</summary>
-    public static string Resolved() => string.Join(' ', ResolvedWords().Select(RepeatAdvice.Quoted));
+    public static string Resolved() => string.Join(' ', ResolvedWords().Select(UnitFile.Quoted));
 
     private static string[] ResolvedWords() => Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet"
         ? [Environment.ProcessPath!, Assembly.GetEntryAssembly()!.Location]

@@ -7,7 +7,7 @@ internal sealed class RepeatAdvice(SetupArguments arguments, MachineLayout layou
 {
     private string Stop => layout.IsService ? $"run 'systemctl disable --now quicksilver@{name.Name}'" : "stop its node";
 
-    private string Here => arguments.Directory is null ? "on this machine" : $"on this machine, with --directory {Quoted(layout.Root)}";
+    private string Here => arguments.Directory is null ? "on this machine" : $"on this machine, with --directory {Shell.Word(layout.Root)}";
 
     private string Invite => name.IsOfHub
         ? "'qs invite --hub' on a member of the hub"
@@ -38,8 +38,6 @@ internal sealed class RepeatAdvice(SetupArguments arguments, MachineLayout layou
         $"\nThis is a new, empty cluster. If {name.Cluster} already runs on other machines, this machine is not part of it: "
         + "see \"Reinstall the first machine\" in docs/deployment.md.\n";
 
-    public static string Quoted(string path) => path.Contains(' ') ? $"\"{path}\"" : path;
-
     public SetupException CannotBecome(string wanted, string hint = "") => new(
         $"This machine is {name.Name} of region {name.Region} in cluster {name.Cluster}, and cannot become a node {wanted}. {hint}"
         + $"To give up {name.Name} and its data, on this machine {Stop} and {MoveAway(layout.Root)}.");
@@ -47,6 +45,6 @@ internal sealed class RepeatAdvice(SetupArguments arguments, MachineLayout layou
     private static string MoveAway(string folder)
     {
         var free = Enumerable.InfiniteSequence(1, 1).Select(number => $"{folder}.old-{number}").First(path => !Path.Exists(path));
-        return $"run 'mv {Quoted(folder)} {Quoted(free)}'";
+        return $"run 'mv {Shell.Word(folder)} {Shell.Word(free)}'";
     }
 }

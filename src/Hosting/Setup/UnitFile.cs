@@ -65,7 +65,7 @@ internal static class UnitFile
         var state = $"{ServiceUser.Resolve(SystemdHost.StateDirectory).Path}/";
         var outside = string.Join(' ', folders.Select(folder => ServiceUser.Resolve(folder).Path)
             .Where(folder => !$"{folder}/".StartsWith(state, StringComparison.Ordinal))
-            .Select(folder => RepeatAdvice.Quoted(folder.Replace("%", "%%", StringComparison.Ordinal))));
+            .Select(folder => Quoted(folder.Replace("%", "%%", StringComparison.Ordinal))));
         return outside.Length == 0
             ? null
             : "# quicksilver init and join rewrite this file.\n"
@@ -76,4 +76,7 @@ internal static class UnitFile
 
     private static string HashOf(string unit) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', unit.Split('\n').Where(line => !IsCommand(line))))))[..16];
+
+    /// <summary>One word of a unit, whose rules are not those of a shell.</summary>
+    public static string Quoted(string path) => path.Contains(' ') ? $"\"{path}\"" : path;
 }

@@ -43,10 +43,11 @@ internal static class CertificateAdvice
         return held.Origin switch
         {
             CertificateOrigin.HubMachine when held.IsBesideAuthority =>
-                $"{RenewByHand(held, withNewKey: true)}. If the machine was in other hands, also replace the authority (docs/security.md)",
+                $"{RenewByHand(held, withNewKey: true)}. {AfterNewKey(held)}. "
+                + "If the machine was in other hands, also replace the authority (docs/security.md)",
             CertificateOrigin.HubMachine => AfterRevocationOfMachine(held.Name, Invitation.HubRegion, hasToken: true),
             CertificateOrigin.Administrator =>
-                $"Run 'rm {Word(Path.ChangeExtension(held.Path, ".key") ?? "~/.config/quicksilver/admin/admin.key")}' and {Init(held)} "
+                $"Run 'rm {AdminKey(held)}' and {Init(held)} "
                 + $"on the hub machine that has made it{HowToSetUp(held)}",
             CertificateOrigin.Token => InviteAndJoin(held, $" --replace {held.Name}"),
             CertificateOrigin.Credentials => $"{NewCredentials(held.Principal, credentials)}. {JoinWith(held, credentials)}",
@@ -61,6 +62,10 @@ internal static class CertificateAdvice
             _ => RenewByHand(held, withNewKey: true),
         };
     }
+
+    /// <summary>The administrator's certificate of a hub machine ends with the old key of its node.</summary>
+    public static string AfterNewKey(HeldCertificate held) =>
+        $"Run {Init(held)} on the machine of {held.Name}{HowToSetUp(held)}, so that its administrator gets a new certificate too";
 
     /// <summary>For a caller that has only the row of a machine.</summary>
     /// <param name="hasToken">False if the machine has joined with credentials.</param>
@@ -94,7 +99,7 @@ internal static class CertificateAdvice
 
         var directory = Path.GetDirectoryName(Path.GetFullPath(file))!;
         var command = File.Exists(Path.Combine(directory, CertificateAuthority.KeyFile))
-            ? $"'qs certificates renew ca --directory {Word(directory)}'"
+            ? $"'qs certificates renew ca --directory {Shell.Word(directory)}'"
             : "'qs certificates renew ca --directory .' in the directory that has ca.key";
         return $"Run {command}, and copy the new ca.pem to all nodes and applications";
     }
@@ -105,6 +110,9 @@ internal static class CertificateAdvice
             ? $"Its authority must be renewed first. {ForAuthority(authority, held.AuthorityFile!)}. "
             : "";
 
+    private static string AdminKey(HeldCertificate held) =>
+        Path.ChangeExtension(held.Path, ".key") is { } key ? Shell.Word(key) : "~/.config/quicksilver/admin/admin.key";
+
     private static string Init(HeldCertificate held) => $"'quicksilver init {held.Cluster}{DirectoryOption(held)}'";
 
     private static string InviteAndJoin(HeldCertificate held, string options) =>
@@ -112,7 +120,7 @@ internal static class CertificateAdvice
         + $"run 'quicksilver join TOKEN{DirectoryOption(held)}' on the machine of {held.Name}{HowToSetUp(held)}";
 
     private static string DirectoryOption(HeldCertificate held) =>
-        held is { MachineDirectory: { } directory, IsOfService: false } ? $" --directory {Word(directory)}" : "";
+        held is { MachineDirectory: { } directory, IsOfService: false } ? $" --directory {Shell.Word(directory)}" : "";
 
     private static string HowToSetUp(HeldCertificate held) => held switch
     {
@@ -121,13 +129,14 @@ internal static class CertificateAdvice
         _ => "",
     };
 
-    private static string NewCredentials(string principal, string file) => $"Run 'qs access key {principal} --output {file}' as the administrator";
+    private static string NewCredentials(string principal, string file) =>
+        $"Run 'qs access key {principal} --output {file}' as the administrator";
 
     private static string JoinWith(HeldCertificate held, string credentials)
     {
         var (gateway, isInPlace) = (held.FindNote(CertificateNotes.Gateway), Path.GetFileName(held.Path) == $"{held.Name}.pem");
-        var place = isInPlace ? $" --directory {Word(held.Directory!)}" : string.Concat(held.Hosts.Select(host => $" --host {Word(host)}"));
-        return $"Run 'qs certificates join {held.Name} --credentials {Word(credentials)} --gateway {Word(gateway ?? "HUB:8080")}{place}' "
+        var place = isInPlace ? $" --directory {Shell.Word(held.Directory!)}" : string.Concat(held.Hosts.Select(host => $" --host {Shell.Word(host)}"));
+        return $"Run 'qs certificates join {held.Name} --credentials {Shell.Word(credentials)} --gateway {Shell.Word(gateway ?? "HUB:8080")}{place}' "
             + $"on the machine of {held.Name}"
             + (gateway is null ? ", with the file of its credentials and the address of a hub member" : "")
             + (isInPlace ? "" : $". Copy the new files over {held.Path ?? "its certificate"} and its key");
@@ -138,8 +147,8 @@ internal static class CertificateAdvice
         var option = withNewKey ? " --new-key" : "";
         if (held.IsBesideAuthority && Path.GetExtension(held.Path) == ".pem")
         {
-            var name = Word(Path.GetFileNameWithoutExtension(held.Path)!);
-            return $"Run 'qs certificates renew {name}{option} --directory {Word(held.Directory!)}' on the machine of {held.Name}";
+            var name = Shell.Word(Path.GetFileNameWithoutExtension(held.Path)!);
+            return $"Run 'qs certificates renew {name}{option} --directory {Shell.Word(held.Directory!)}' on the machine of {held.Name}";
         }
 
         return $"Run 'qs certificates renew {held.Name}{option} --directory .' in the directory that has ca.key, "
@@ -147,9 +156,4 @@ internal static class CertificateAdvice
             + $", together with {held.Name}.key{(withNewKey ? "" : " if that is new")}"
             + (held.Origin == CertificateOrigin.ByHand ? "" : ". If qs certificates join has made it, repeat that command instead");
     }
-
-    /// <summary>One argument for a shell.</summary>
-    private static string Word(string text) => text.All(one => char.IsLetterOrDigit(one) || @"/\._-:,~".Contains(one))
-        ? text
-        : $"\"{string.Concat(text.Select(one => one is '"' or '$' or '`' ? $"\\{one}" : $"{one}"))}\"";
 }

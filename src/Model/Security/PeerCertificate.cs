@@ -95,7 +95,7 @@ internal sealed class PeerCertificate
     {
         if (PrivateFiles.IsExposed(key))
         {
-            throw new CertificateException(key, $"other users can read this private key. Run: chmod 600 '{key}'");
+            throw new CertificateException(key, $"other users can read this private key. Run: chmod 600 {Shell.Word(key)}");
         }
     }
 

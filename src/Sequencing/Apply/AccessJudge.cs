@@ -55,10 +55,6 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
                 ?? (ProtectsMode && Policies.After(keyspace.Id, command.MutationBytes)?.StoredMode is null ? EndsLimits : null)
             : null;
 
-    /// <summary>The outcome that refuses the deletion of a keyspace, or null.</summary>
-    public CommitOutcome? JudgeDrop(KeyspaceName name) =>
-        name == AccessPolicy.Keyspace && ProtectsMode ? CommitOutcome.Denied(EndsLimits) : null;
-
     /// <summary>Without its row the mode is <c>all</c>, so an undo or a deleted prefix would end the limits unnoticed.</summary>
     private bool ProtectsMode =>
         batch.FeatureLevel >= FeatureLevels.LimitedByDefault && Policies.Current.Certificates == CertificateMode.Limited;

@@ -449,7 +449,7 @@ public sealed class EntryApplier
             return CommitOutcome.KeyspaceNotFound;
         }
 
-        if (!_rollouts.IsBeingRemoved(name) && (_rollouts.JudgeDrop(name) ?? _access.JudgeDrop(name) ?? _guards.JudgeDrop(known)) is { } refused)
+        if (!_rollouts.IsBeingRemoved(name) && (_rollouts.JudgeDrop(name) ?? _guards.JudgeDrop(known)) is { } refused)
         {
             return refused;
         }

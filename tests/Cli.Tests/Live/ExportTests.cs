@@ -80,17 +80,24 @@ public sealed class ExportTests(LiveNode node) : IDisposable
     }
 
     [Fact]
+    public async Task A_new_file_is_private()
+    {
+        await ExportAsync(_directory.Sub("new"));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(_directory.Sub("new")));
+    }
+
+    [Fact]
     public async Task A_link_stays_a_link_and_the_file_behind_it_keeps_its_permissions()
     {
         var (real, link) = (_directory.Sub("real"), _directory.Sub("link"));
         await File.WriteAllTextAsync(real, "old", Stop);
-        File.SetUnixFileMode(real, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        File.SetUnixFileMode(real, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         File.CreateSymbolicLink(link, "real");
 
         // As typed by a person: below the directory that the process is in.
         await ExportAsync(Path.GetRelativePath(Environment.CurrentDirectory, link));
         Assert.Equal(("real", Row), (new FileInfo(link).LinkTarget, await File.ReadAllTextAsync(real, Stop)));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(real));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead, File.GetUnixFileMode(real));
 
         File.Delete(real);
         await ExportAsync(link);

@@ -24,6 +24,9 @@ public sealed partial class StoredTextTests(LiveNode node)
 
     private static readonly string[] s_paths = ["file", "data", "path", "--file", "--directory", "--output", "--schema", "--ca"];
 
+    /// <summary>A value may have several lines, so its line ends and tabs are not escaped.</summary>
+    private static string Value => Name.Replace("\r\n\t", "", StringComparison.Ordinal);
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     public static TheoryData<string> Commands => [.. Leaves(QsCommand.Build(Stream.Null, TextWriter.Null), "").Keys.Except(s_endless)];
@@ -68,7 +71,7 @@ public sealed partial class StoredTextTests(LiveNode node)
                 await FillAsync(isStaged ? $"{keyspace}.next" : keyspace);
                 if (hasKeyspace)
                 {
-                    await File.WriteAllTextAsync(path, $$"""{"key":{{Json(Name + "2")}},"value":{{Json(Name)}}}""", Stop);
+                    await File.WriteAllTextAsync(path, $$"""{"key":{{Json(Name + "2")}},"value":{{Json(Value)}}}""", Stop);
                 }
 
                 screen.AppendLine(await AtTerminalAsync([.. words.Split(' '), .. line]));
@@ -154,7 +157,7 @@ public sealed partial class StoredTextTests(LiveNode node)
             await Task.WhenAll(
                 keyspace.PutAsync(Name, "on", cancellation: Stop).AsTask(),
                 keyspace.PutAsync($"team/{Name}", "on", cancellation: Stop).AsTask(),
-                keyspace.PutAsync($"text/{Name}", Name.Replace("\r\n\t", "", StringComparison.Ordinal), cancellation: Stop).AsTask());
+                keyspace.PutAsync($"text/{Name}", Value, cancellation: Stop).AsTask());
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {

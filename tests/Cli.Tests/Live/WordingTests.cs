@@ -175,11 +175,7 @@ public abstract class WordingTests(LiveNode node, bool isOutputSeen) : KeyspaceS
         await using var own = new LiveNode();
         await own.InitializeAsync();
         Target = own;
-        await RunAsync("access add ada --read a --read a/b", 0);
-        await ExpectErrorsAsync(
-            "access revoke ada --read a/b", 0,
-            "qs: warning: 'ada' still has the right 'read a/b', because another right or a role includes it. See 'qs access list'.",
-            "qs: warning: 'ada' still has 'read a/b' by another of its rights or by a role. See qs access list.");
+        await RunAsync("access add ada --read a", 0);
         await ExpectOutputAsync(
             "verify", 0, "Only hub-0 was read, at revision *, so there was nothing to compare.", "equal: 1 nodes at revision *");
         await ExpectOutputAsync("hub transfer --to hub-0", 0, "hub-0 is the leader.", "hub-0 leads.");

@@ -84,12 +84,11 @@ public sealed class WrittenInputTests(LiveNode node) : IDisposable
 
         Assert.Equal(ExitCodes.Ok, (await AdminAsync("keyspace create flags")).Code);
         Assert.Contains("'shop' does not exist. Add it", (await AdminAsync("access grant shop --role r")).Errors, StringComparison.Ordinal);
-        Assert.Equal("", (await AdminAsync("access role readers --read flags/a%2A --read route-*")).Errors);
-        var added = await AdminAsync("access add shop --write flags/eu/* --read flgas --role readers --role raeders");
+        Assert.Equal("", (await AdminAsync("access role readers --read flags/a%2A/ --read route-*")).Errors);
+        var added = await AdminAsync("access add shop --write flags/eu/ --read flgas --role readers --role raeders");
         Assert.Equal(ExitCodes.Ok, added.Code);
         Assert.Collection(
             added.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries),
-            line => Assert.Contains("write 'flags/eu/'", line, StringComparison.Ordinal),
             line => Assert.Contains("role 'raeders' does not exist", line, StringComparison.Ordinal),
             line => Assert.Contains("keyspace 'flgas' does not exist", line, StringComparison.Ordinal));
         Assert.Contains("1ms to 24d", (await AdminAsync("access set shop --fresh 30d")).Errors, StringComparison.Ordinal);

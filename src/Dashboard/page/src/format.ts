@@ -46,5 +46,12 @@ export function localTime(time: string): string {
     return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
-/** A word of a command line. */
-export const shellWord = (text: string): string => /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+/** A word of a command line. It has no control character, because a pasted one would act on the terminal. */
+export function shellWord(text: string): string {
+    if (!/\p{Cc}/u.test(text)) {
+        return /^(?!=)[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+    }
+
+    const octal = (one: string) => Array.from(new TextEncoder().encode(one), part => `\\${part.toString(8).padStart(3, '0')}`).join('');
+    return `$'${text.replace(/[\p{Cc}'\\!]/gu, octal)}'`;
+}

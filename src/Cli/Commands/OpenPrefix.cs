@@ -1,0 +1,51 @@
+using System.CommandLine;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>Keeps a deletion of the prefix <c>tenant1</c> from taking the keys of <c>tenant10</c>.</summary>
+internal static class OpenPrefix
+{
+    public static Option<bool> Option() => new("--open-prefix")
+    {
+        Description = "Confirm a prefix that ends in a letter or digit: shop/tenant1 also covers shop/tenant10",
+    };
+
+    /// <summary>
+    /// Throws <see cref="ArgumentException"/> if a key continues the last word of the prefix, and either that key is in a folder of a
+    /// longer name, or another key shows that the word is a whole name. So <c>sku</c> passes for keys such as <c>sku17</c>.
+    /// </summary>
+    public static async Task ThrowIfAmbiguousAsync(Invocation run, IKeyspace keyspace, Key prefix)
+    {
+        if (!PrefixNeighbours.IsOfWord(prefix.Span[^1]))
+        {
+            return;
+        }
+
+        var scan = new ScanOptions { Prefix = prefix.Memory, PageSize = Limits.MaxScanRows };
+        var (longer, isName) = ((Key?)null, false);
+        try
+        {
+            await foreach (var row in keyspace.ScanKeysAsync(scan, run.Cancellation).Take(Limits.MaxPrefixRows))
+            {
+                var rest = row.Key.Memory[prefix.Span.Length..];
+                var isLonger = !rest.IsEmpty && PrefixNeighbours.IsOfWord(rest.Span[0]);
+                longer ??= isLonger ? row.Key : (Key?)null;
+                isName |= !isLonger || rest.Span.Contains((byte)'/');
+                if (isName && longer is not null)
+                {
+                    throw Refusal(prefix, $"also includes '{longer}', which has a longer name");
+                }
+            }
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
+        {
+            throw Refusal(prefix, "may include longer names, and you may not read the keys to check that");
+        }
+    }
+
+    private static ArgumentException Refusal(Key prefix, string problem) => new(
+        $"The prefix '{prefix}' {problem}. Nothing was deleted. If longer names are meant too, add --open-prefix. "
+        + $"For one folder, write: --prefix {Shell.Word($"{prefix}/")}");
+}
