@@ -56,7 +56,8 @@ internal sealed class AttributeAccessor(
     {
         var computed = flags.Groups.Of(who?.UserId, who?.Groups, source.Read(services), rule);
 
-        // The library treats no context and an empty one differently, and null is its way to say the first.
-        return computed.Count == 0 ? who! : FlagSources.ContextOf(who?.UserId, who?.Groups, computed);
+        // The library treats no context and an empty one differently, and null is its way to say the first. A rule needs to know
+        // that its segments were computed.
+        return computed.Count == 0 && rule is null ? who! : FlagSources.ContextOf(who?.UserId, who?.Groups, computed);
     }
 }

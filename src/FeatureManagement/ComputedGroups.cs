@@ -49,9 +49,19 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
         return names;
     }
 
-    public bool IsInvalid(string? segment) => segment is not null && newestFirst
-        .Select(source => source.Flags.Segments.GetValueOrDefault(segment)).FirstOrDefault(found => found is not null)
-        is { Flag: { IsSegment: true, Segment: null } };
+    /// <summary>
+    /// The segments of a rule for a caller whose attributes were not given. Invariant: a doubt never turns the flag on, so the caller
+    /// is then in an excluded segment, and not in a targeted one.
+    /// </summary>
+    public List<string> WithoutAttributes(string? user, IEnumerable<string>? groups, AudienceRule rule)
+    {
+        var caller = new CallerAttributes(user, null, Plan.Time) { Groups = groups };
+        return [.. rule.Segments.Where(name => Find(name)?.HasWithoutAttributes(caller) ?? rule.ExcludedSegments.Contains(name))];
+    }
+
+    /// <summary>Null if the segment is missing, or has no valid version.</summary>
+    public Segment? Find(string name) => newestFirst
+        .Select(source => source.Flags.Segments.GetValueOrDefault(name)).FirstOrDefault(found => found is not null)?.Flag.Segment;
 
     public void OnMissingAttribute(string flag, string attribute)
     {

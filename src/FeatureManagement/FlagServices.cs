@@ -100,7 +100,8 @@ internal static class FlagServices
         return new(new(services.GetService<IOptions<TargetingEvaluationOptions>>()), sources.OnMissingUser)
         {
             Observer = isAmbient ? null : sources.OnOwnContext,
-            LacksAttribute = sources.Groups.OnMissingAttribute, IsInvalid = sources.Groups.IsInvalid,
+            LacksAttribute = sources.Groups.OnMissingAttribute, WithSegments = sources.WithSegments,
+            IsUnusable = segment => sources.Groups.Find(segment) is null,
         };
     }
 

@@ -117,6 +117,9 @@ internal sealed class FlagSources : IFlagSegments, IDisposable
         }
     }
 
+    public ITargetingContext WithSegments(ITargetingContext context, AudienceRule rule) => context as ContextWithSegments
+        ?? ContextOf(context.UserId, context.Groups, Groups.WithoutAttributes(context.UserId, context.Groups, rule));
+
     private sealed class ContextWithSegments : TargetingContext;
 
     public void OnMissingUser(string name)

@@ -10,15 +10,24 @@ internal static class FlagNames
     public static StringComparer Comparer => StringComparer.OrdinalIgnoreCase;
 
     /// <summary>The names that may have been meant, the nearest first.</summary>
-    public static IReadOnlyList<string> Near(string name, IEnumerable<string> names) =>
+    public static IReadOnlyList<string> Near(string name, IEnumerable<string> names, int most = MaxNear) =>
     [
         .. names.Where(other => other != name)
             .Select(other => (Name: other, Rank: RankOf(name, other)))
             .Where(near => near.Rank < int.MaxValue)
             .OrderBy(near => near.Rank)
-            .Take(MaxNear)
+            .Take(most)
             .Select(near => near.Name),
     ];
+
+    /// <summary>Whether a new name looks like a slip for another one of its folder, and not like the next of a series.</summary>
+    public static bool IsSlip(string name, string other)
+    {
+        static string Stem(string text) => string.Concat((text is [.., '-' or '_', _] ? text[..^2] : text).Where(c => !char.IsDigit(c)));
+        var (typed, stored) = (LastPart(name), LastPart(other));
+        return typed.Length > 4 && name[..^typed.Length] == other[..^stored.Length] && IsWithin(typed, stored, typos: 1)
+            && Stem(typed) != Stem(stored);
+    }
 
     /// <summary>Whether two texts differ, apart from case, by at most so many added, removed, replaced or swapped characters.</summary>
     public static bool IsWithin(ReadOnlySpan<char> first, ReadOnlySpan<char> second, int typos)

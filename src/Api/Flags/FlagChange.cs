@@ -40,6 +40,12 @@ internal sealed class FlagChange(
             }
 
             var edited = Apply(basis ?? Blank(stored));
+            if (edited.Flag.Segments.Except(basis?.Read().Segments ?? []).Any())
+            {
+                await new SegmentCheck().Put(edited.Flag.Name, Encoding.UTF8.GetBytes(edited.Text))
+                    .ThrowIfPartingAsync(keyspace, cancellation).ConfigureAwait(false);
+            }
+
             await ThrowIfSegmentIsUnreleasedAsync(edited.Flag, basis).ConfigureAwait(false);
             var options = OptionsFor(stored?.Entry);
             var result = await keyspace.PutAsync(edited.Flag.Name, edited.Text, options, cancellation).ConfigureAwait(false);
@@ -107,7 +113,7 @@ internal sealed class FlagChange(
         {
             throw new ArgumentException(
                 $"The flag '{stored.Name}' is new, and has not passed all rings. Nothing was changed. To release all of it at once, "
-                + $"edit it in '{keyspace.Name}' without --now, and run 'qs rollout push {pushedTo} {stored.Name}'.");
+                + $"edit it in '{keyspace.Name}' without --now, and run: qs rollout push {pushedTo} {Shell.Word(stored.Name)}");
         }
 
         return (stable is null || stable.Key == stored?.Key ? stored : null, stable);
@@ -131,7 +137,8 @@ internal sealed class FlagChange(
                     != RolloutClient.HashOf(await stable.GetAsync(key, ReadOptions.Linearizable, cancellation).ConfigureAwait(false)))
                 {
                     throw new ArgumentException(
-                        $"The segment '{key}' has not passed all rings. Nothing was changed. Wait for it, or run 'qs rollout push {pushedTo} {key}'.");
+                        $"The segment '{key}' has not passed all rings. Nothing was changed. "
+                        + $"Wait for it, or run: qs rollout push {pushedTo} {Shell.Word($"{key}")}");
                 }
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
@@ -170,10 +177,10 @@ internal sealed class FlagChange(
         {
             var key = stored.Name;
             var now = pushedTo is null ? "" : " --now";
-            var advice = IsSwitchOff ? $"to replace it, run qs put {keyspace.Name} {key} off{now}" : "correct it with qs put" + now;
+            var advice = IsSwitchOff ? $"To replace it, run: qs put {keyspace.Name} {Shell.Word(key)} off{now}" : $"Correct it with qs put{now}.";
             throw edit is FlagEdit.Constrain
                 ? new ArgumentException($"The segment would be invalid: {e.Message}. Nothing was changed.")
-                : new InvalidDataException($"The flag '{key}' is invalid: {e.Message}. Nothing was changed; {advice}.");
+                : new InvalidDataException($"The flag '{key}' is invalid: {e.Message}. Nothing was changed. {advice}");
         }
     }
 }

@@ -44,7 +44,10 @@ internal sealed record FlagCopy(IReadOnlyList<CopyStep> Steps, IReadOnlyList<str
             {
                 var elsewhere = await FindInOtherFoldersAsync(source, flag.Name, segment, target, cancellation).ConfigureAwait(false);
                 steps.AddRange(elsewhere);
-                warnings.AddRange(elsewhere is [] ? [$"The segment '{segment}' is not copied, because '{source.Name}' lacks it."] : []);
+                if (elsewhere is [] && theirs is not null)
+                {
+                    warnings.Add($"The segment '{segment}' is not copied, because '{source.Name}' lacks it.");
+                }
             }
             else if (theirs?.Name.Length >= ours.Name.Length)
             {
@@ -57,6 +60,8 @@ internal sealed record FlagCopy(IReadOnlyList<CopyStep> Steps, IReadOnlyList<str
             }
         }
 
+        await steps.Aggregate(new SegmentCheck(), (check, step) => check.Put(step.After.Key, step.After.Entry.Value.Span))
+            .ThrowIfPartingAsync(target, cancellation).ConfigureAwait(false);
         warnings.AddRange(await CheckAsync(steps, target, cancellation).ConfigureAwait(false));
         return new([.. steps.DistinctBy(step => step.After.Key)], warnings);
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Flags;
 using Quicksilver.Model;
@@ -5,12 +6,15 @@ using Quicksilver.Model;
 namespace Quicksilver.Api;
 
 /// <summary>
-/// Warns of changes that part a flag from its segments, before or after they are written. It reads nothing for changes of other keys.
+/// Finds the changes that part a flag from its segments. It reads no values for changes of other keys. What it cannot find out refuses
+/// nothing: a flag selects nobody through a missing segment, and is off if it excludes one.
 /// </summary>
 internal sealed class SegmentCheck
 {
     /// <summary>More changes than this are those of a data set, and are not remembered.</summary>
     private const int MaxKeys = 10_000;
+
+    private static readonly ReadOptions s_newest = ReadOptions.Linearizable with { WithLargeValues = false };
 
     /// <summary>The segments that each changed key names.</summary>
     private readonly Dictionary<string, IReadOnlyList<string>> _changed = [];
@@ -19,10 +23,6 @@ internal sealed class SegmentCheck
 
     /// <summary>All keys with this prefix are deleted; null for none.</summary>
     public string? DeletedPrefix { get; init; }
-
-    private bool DeletesSegmentsByPrefix => DeletedPrefix is { } prefix && (Segment.IsName(prefix)
-        || (prefix[(prefix.LastIndexOf('/') + 1)..] is ['s', 'e', 'g', ..] start
-            && Segment.Prefix.StartsWith(start, StringComparison.Ordinal)));
 
     /// <param name="replaces">Whether the key is known to have had another value.</param>
     public SegmentCheck Put(Key key, ReadOnlySpan<byte> value, bool replaces = false)
@@ -51,22 +51,35 @@ internal sealed class SegmentCheck
         return this;
     }
 
-    public async Task RunAsync(IKeyspace keyspace, Action<string> warn, CancellationToken cancellation)
+    /// <summary>For changes that are not written yet. Throws <see cref="ArgumentException"/> with sentences for the user.</summary>
+    public async Task ThrowIfPartingAsync(IKeyspace keyspace, CancellationToken cancellation)
     {
-        foreach (var (flag, segment) in FindUnaccompanied())
+        List<string> faults = [];
+        try
         {
-            if (await SegmentUse.PlacesOf(flag, segment).ToAsyncEnumerable()
-                .AllAsync((key, stop) => IsMissingAsync(keyspace, key, stop), cancellation).ConfigureAwait(false))
+            if (_changed.Count < MaxKeys)
             {
-                warn($"'{flag}' targets the segment '{Segment.ShortName(segment)}', which does not exist in '{keyspace.Name}' "
-                    + "and so has no members. Define it with qs flag segment, or bring it along with qs flag copy.");
+                await AddDeletedSegmentsAsync(keyspace, cancellation).ConfigureAwait(false);
+                await FindMissingAsync(keyspace, isBeforeWrite: true, faults.Add, cancellation).ConfigureAwait(false);
+                await FindUsedAsync(keyspace, s_newest, faults.Add, _ => { }, cancellation).ConfigureAwait(false);
             }
         }
-
-        if (_deletedSegments.Count + _replacedSegments.Count > 0 || DeletesSegmentsByPrefix)
+        catch (QuicksilverException e) when (!e.IsTransient)
         {
-            await WarnOfUsedAsync(keyspace, warn, cancellation).ConfigureAwait(false);
+            // A writer need not have the right to read. The write reports any other cause.
         }
+
+        if (faults is [var first, ..])
+        {
+            throw new ArgumentException($"Nothing was changed, because {first}");
+        }
+    }
+
+    /// <summary>For a list or a preview, and for an import, which knows its keys only after it has written them.</summary>
+    public async Task RunAsync(IKeyspace keyspace, Action<string> warn, CancellationToken cancellation)
+    {
+        await FindMissingAsync(keyspace, isBeforeWrite: false, warn, cancellation).ConfigureAwait(false);
+        await FindUsedAsync(keyspace, ReadOptions.Session, warn, warn, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The flags among the changes, with each segment that is not among the changes too.</summary>
@@ -84,40 +97,85 @@ internal sealed class SegmentCheck
         return _changed.Count < MaxKeys ? [.. _changed.Keys.Where(key => Segment.IsName(key) && !IsNamed(key))] : [];
     }
 
-    private async Task WarnOfUsedAsync(IKeyspace keyspace, Action<string> warn, CancellationToken cancellation)
+    private async Task AddDeletedSegmentsAsync(IKeyspace keyspace, CancellationToken cancellation)
     {
-        bool HasPrefix(string key) => DeletedPrefix is not null && key.StartsWith(DeletedPrefix, StringComparison.Ordinal);
-        var near = DeletedPrefix ?? _deletedSegments.Concat(_replacedSegments).First();
-        var use = await SegmentUse.ReadAsync(keyspace, near, cancellation).ConfigureAwait(false);
-        use.Change(_changed, HasPrefix);
+        if (DeletedPrefix is not null)
+        {
+            var scan = new ScanOptions { Prefix = Encoding.UTF8.GetBytes(DeletedPrefix), PageSize = Limits.MaxScanRows };
+            _deletedSegments.UnionWith(await keyspace.ScanKeysAsync(scan, cancellation).Take(Limits.MaxPrefixRows)
+                .Select(row => row.Key.ToString()).Where(Segment.IsName).ToListAsync(cancellation).ConfigureAwait(false));
+        }
+    }
+
+    /// <param name="isBeforeWrite">A flag that lacks its segment already can still be changed, above all switched off.</param>
+    private async Task FindMissingAsync(IKeyspace keyspace, bool isBeforeWrite, Action<string> report, CancellationToken cancellation)
+    {
+        var read = isBeforeWrite ? s_newest : new() { WithLargeValues = false };
+        SegmentUse? use = null;
+        foreach (var (flag, segment) in FindUnaccompanied())
+        {
+            if (!await SegmentUse.PlacesOf(flag, segment).ToAsyncEnumerable()
+                    .AllAsync((key, stop) => IsMissingAsync(keyspace, key, read, stop), cancellation).ConfigureAwait(false)
+                || (isBeforeWrite && await keyspace.GetAsync(flag, read, cancellation).ConfigureAwait(false) is { } stored
+                    && SegmentUse.NamedBy(flag, stored.Value.Span).Contains(segment)))
+            {
+                continue;
+            }
+
+            // An application with the prefixes base/ and prod/ reads a flag of one with a segment of the other.
+            use ??= await SegmentUse.ReadAsync(keyspace, flag, cancellation).ConfigureAwait(false);
+            var others = use.Segments.Union(_changed.Keys.Where(Segment.IsName)).Except(_deletedSegments).ToList();
+            if (!flag.Contains('/') || !others.Exists(key => key.EndsWith($"/{segment}", StringComparison.Ordinal)))
+            {
+                var name = Segment.ShortName(segment);
+                var near = FlagNames.Near(name, others.Select(Segment.ShortName)) is [var nearest, ..] ? $"Did you mean '{nearest}'? " : "";
+                report($"'{flag}' targets the segment '{name}', which does not exist in '{keyspace.Name}'. {near}"
+                    + "Define the segment with qs flag segment, or bring it along with qs flag copy.");
+            }
+        }
+    }
+
+    /// <param name="report">Gets each deleted segment that flags need.</param>
+    /// <param name="note">Gets each replaced segment that other flags use.</param>
+    private async Task FindUsedAsync(
+        IKeyspace keyspace, ReadOptions read, Action<string> report, Action<string> note, CancellationToken cancellation)
+    {
+        if (_deletedSegments.Concat(_replacedSegments).FirstOrDefault() is not { } near)
+        {
+            return;
+        }
+
+        var use = await SegmentUse.ReadAsync(keyspace, near, cancellation, read).ConfigureAwait(false);
+        use.Change(_changed, key => DeletedPrefix is not null && key.StartsWith(DeletedPrefix, StringComparison.Ordinal));
         foreach (var segment in _replacedSegments)
         {
             if (use.FlagsOf(segment).FindAll(flag => !_changed.ContainsKey(flag)) is [_, ..] others)
             {
-                warn($"the new definition of '{segment}' also changes who has {SegmentUse.Listed(others)}.");
+                note($"the new definition of '{segment}' also changes who has {SegmentUse.Listed(others)}.");
             }
         }
 
-        foreach (var segment in _deletedSegments.Union(use.Places.Where(HasPrefix)))
+        bool IsWritten(string key) => _changed.ContainsKey(key) && !_deletedSegments.Contains(key);
+        foreach (var segment in _deletedSegments)
         {
-            if (use.FlagsOf(segment) is [_, ..] flags)
+            if (use.FlagsLeftWithout(segment, IsWritten, _deletedSegments.Contains) is [_, ..] flags)
             {
-                warn($"the segment '{segment}' is used by {SegmentUse.Listed(flags)}. "
-                    + "Once it is deleted, its members are neither targeted nor excluded.");
+                report($"the segment '{segment}' is used by {SegmentUse.Listed(flags)}. A flag that excludes a missing segment is off. "
+                    + "Take the segment out of each flag, as with --remove of qs flag target.");
             }
         }
     }
 
     /// <summary>False if it is not known.</summary>
-    private static async ValueTask<bool> IsMissingAsync(IKeyspace keyspace, string key, CancellationToken cancellation)
+    private static async ValueTask<bool> IsMissingAsync(IKeyspace keyspace, string key, ReadOptions read, CancellationToken cancellation)
     {
         try
         {
-            return await keyspace.GetAsync(key, new ReadOptions { WithLargeValues = false }, cancellation).ConfigureAwait(false) is null;
+            return await keyspace.GetAsync(key, read, cancellation).ConfigureAwait(false) is null;
         }
         catch (Exception e) when (e is QuicksilverException { IsTransient: false } or ArgumentException)
         {
-            return e is QuicksilverException { Code: QuicksilverErrorCode.KeyspaceNotFound };
+            return false;
         }
     }
 }

@@ -18,15 +18,18 @@ internal sealed class SegmentUse
     /// <summary>False if the keyspace is too large, or the caller may read only a part of it.</summary>
     public bool IsComplete { get; private set; } = true;
 
+    public IReadOnlyCollection<string> Segments => _segments;
+
     /// <param name="near">A key. If the caller may not read all keys, the widest permitted folder above this one is read.</param>
-    public static async Task<SegmentUse> ReadAsync(IKeyspace keyspace, string near, CancellationToken cancellation)
+    /// <param name="read">Null for the reads of the session.</param>
+    public static async Task<SegmentUse> ReadAsync(IKeyspace keyspace, string near, CancellationToken cancellation, ReadOptions? read = null)
     {
         var use = new SegmentUse();
         foreach (var folder in SegmentReader.PrefixesAbove(near))
         {
             try
             {
-                await use.ScanAsync(keyspace, folder, cancellation).ConfigureAwait(false);
+                await use.ScanAsync(keyspace, folder, read ?? ReadOptions.Session, cancellation).ConfigureAwait(false);
                 break;
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
@@ -56,10 +59,6 @@ internal sealed class SegmentUse
         $"the {(flags.Count == 1 ? "flag" : "flags")} '{string.Join("', '", flags.Take(MaxListed))}'"
         + (flags.Count > MaxListed ? $" and {flags.Count - MaxListed} more" : "");
 
-    /// <summary>Every key at which a flag would find one of its segments.</summary>
-    public IEnumerable<string> Places =>
-        _flags.SelectMany(flag => flag.Value.SelectMany(segment => PlacesOf(flag.Key, segment))).Distinct();
-
     /// <summary>Applies changes that may not be written yet.</summary>
     /// <param name="changed">The segments that each changed key names.</param>
     public void Change(IReadOnlyDictionary<string, IReadOnlyList<string>> changed, Func<string, bool> isDeleted)
@@ -74,6 +73,11 @@ internal sealed class SegmentUse
     /// <summary>The flags whose result depends on a segment with this key, in key order.</summary>
     public List<string> FlagsOf(string key) =>
         [.. _flags.Where(flag => flag.Value.Any(name => Reads(flag.Key, name, key))).Select(flag => flag.Key)];
+
+    /// <summary>Those of <see cref="FlagsOf"/> that find no other segment of that name in the folders above them.</summary>
+    public List<string> FlagsLeftWithout(string key, Func<string, bool> isWritten, Func<string, bool> isDeleted) => FlagsOf(key).FindAll(
+        flag => !_flags[flag].Where(name => key.EndsWith(name, StringComparison.Ordinal)).SelectMany(name => PlacesOf(flag, name))
+            .Any(place => isWritten(place) || (_segments.Contains(place) && !isDeleted(place))));
 
     /// <summary>The keys in any folder that an application with prefixes could read as a segment of this name.</summary>
     public IEnumerable<string> KeysOf(string segment) => _segments.Where(key => key.EndsWith(segment, StringComparison.Ordinal));
@@ -90,12 +94,12 @@ internal sealed class SegmentUse
         return nearest is null || nearest == key || key.AsSpan().StartsWith(flag.AsSpan(0, flag.LastIndexOf('/') + 1));
     }
 
-    private async Task ScanAsync(IKeyspace keyspace, string folder, CancellationToken cancellation)
+    private async Task ScanAsync(IKeyspace keyspace, string folder, ReadOptions read, CancellationToken cancellation)
     {
         var (rows, bytes) = (0, 0L);
         var options = new ScanOptions
         {
-            Prefix = Encoding.UTF8.GetBytes(folder), PageSize = Limits.MaxScanRows, Read = new() { WithLargeValues = false },
+            Prefix = Encoding.UTF8.GetBytes(folder), PageSize = Limits.MaxScanRows, Read = read with { WithLargeValues = false },
         };
         await foreach (var row in keyspace.ScanAsync(options, cancellation).ConfigureAwait(false))
         {

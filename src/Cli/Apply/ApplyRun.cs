@@ -53,7 +53,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var printer = new PlanPrinter(run, plan, request.IsKeysOnly);
         var writer = new PlanWriter(plan, request.Note);
         await printer.PrintStepsAsync();
-        await WarnOfSegmentsAsync(desired, plan);
+        await CheckSegmentsAsync(desired, plan);
         await RecreatedKeys.WarnAsync(run, keyspace, plan);
         if (await FindRejectionAsync(keyspace, plan, writer.Parts.Count) is { } rejection)
         {
@@ -77,7 +77,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
     }
 
-    private Task WarnOfSegmentsAsync(DesiredKeys desired, ApplyPlan plan)
+    private async Task CheckSegmentsAsync(DesiredKeys desired, ApplyPlan plan)
     {
         var check = new SegmentCheck();
         foreach (var (key, value) in desired.Values)
@@ -90,7 +90,8 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             _ = step.Value is null ? check.Delete(step.Key) : check.Put(step.Key, step.Value, replaces: true);
         }
 
-        return check.WarnAsync(run, request.Keyspace);
+        await check.ThrowIfPartingAsync(run.Client.Keyspace(request.Keyspace), run.Cancellation);
+        await check.WarnAsync(run, request.Keyspace);
     }
 
     private ApplyPlan Plan(DesiredKeys desired, StoredKeys stored)

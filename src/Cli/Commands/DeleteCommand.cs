@@ -58,11 +58,10 @@ internal static class DeleteCommand
 
     private static async Task<int> DeleteAsync(Invocation run, WriteTarget target, byte[] key, WriteOptions options)
     {
-        var code = await target.ReportAsync(
+        await new SegmentCheck().Delete(Key.From(key)).ThrowIfPartingAsync(run, target);
+        return await target.ReportAsync(
             await target.Keyspace.DeleteAsync(Key.From(key), options, run.Cancellation), "deleted",
             new WrittenKey(Key.From(key), Exists: false));
-        await new SegmentCheck().Delete(Key.From(key)).WarnAsync(run, target.Served);
-        return code;
     }
 
     private static async Task<int> DeletePrefixAsync(
@@ -78,7 +77,7 @@ internal static class DeleteCommand
             .Union(target.ListAsync(keyspace.Name.Value, prefix.Memory)).Take(RolloutOrder.MaxPushedKeys + 1)
             .Select(key => new WrittenKey(key, Exists: false)).ToListAsync(run.Cancellation);
         target.ThrowIfTooMany(pushed.Count);
-        await new SegmentCheck { DeletedPrefix = prefix.ToString() }.WarnAsync(run, target.Served);
+        await new SegmentCheck { DeletedPrefix = prefix.ToString() }.ThrowIfPartingAsync(run, target);
         if (isSure)
         {
             return await target.ReportAsync(await keyspace.DeletePrefixAsync(prefix, options, run.Cancellation), "deleted", pushed);

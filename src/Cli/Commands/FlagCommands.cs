@@ -37,6 +37,14 @@ internal static class FlagCommands
 
         public Option<bool> Now { get; } = WriteTarget.NowOption();
 
+        public Option<bool> Exact { get; } = new("--exact") { Description = "The names are meant as typed, even if others are similar" };
+
+        /// <summary>The users or groups of an option. A name of a directory, such as CN=ada,DC=shop, has commas of its own.</summary>
+        public string[] NamesOf(ParseResult parsed, Option<string[]> option) => [.. (parsed.GetValue(option) ?? []).Select(name =>
+            name.AsSpan().ContainsAny(',', ';') && !name.Contains('=') && !parsed.GetValue(Exact)
+                ? throw new ArgumentException($"{option.Name} is '{name}'. For several names, repeat {option.Name}. If it is one name, add --exact.")
+                : name)];
+
         public NamedFlag Of(ParseResult parsed, Invocation run) =>
             new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag));
 
@@ -44,7 +52,7 @@ internal static class FlagCommands
         {
             var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(Keyspace), parsed.GetValue(Now));
             return await new FlagWrite(run, target, parsed.GetRequiredValue(Flag), edit, parsed.GetValue(OverrideGuard))
-                .RunAsync(mustExist);
+                .RunAsync(mustExist, parsed.GetValue(Exact));
         }
     }
 
@@ -56,8 +64,8 @@ internal static class FlagCommands
         HelpName = "ATTRIBUTE",
     };
 
-    private static string[] GroupsOf(ParseResult parsed, Option<string[]> groups, Option<string[]> segments) =>
-        [.. parsed.GetValue(groups) ?? [], .. FlagEdit.CheckedNames(parsed.GetValue(segments) ?? []).Select(Segment.NameOf)];
+    private static string[] GroupsOf(ParseResult parsed, string[] groups, Option<string[]> segments) =>
+        [.. groups, .. FlagEdit.CheckedNames(parsed.GetValue(segments) ?? []).Select(Segment.NameOf)];
 
     private static Command DefineSegment(Register add)
     {
@@ -74,21 +82,16 @@ internal static class FlagCommands
             "segment", Needs.Write, "Defines a segment: the callers whose attributes meet all constraints",
             "qs flag segment flags pro --where 'country in DE,AT' --where 'app version>= 5.2.0'")
         {
-            place.Keyspace, name, where, anyCase, orMissing, place.OverrideGuard, place.Now,
+            place.Keyspace, name, where, anyCase, orMissing, place.Exact, place.OverrideGuard, place.Now,
         };
         return add(verb, async (parsed, run) =>
         {
             var edit = new FlagEdit.Constrain([.. parsed.GetRequiredValue(where)
                 .Select(text => SegmentOptions.ParseConstraint(text, parsed.GetValue(anyCase), parsed.GetValue(orMissing)))]);
-            foreach (var value in edit.Constraints.SelectMany(one => one.Values).Where(SegmentOptions.LooksLikeConstraints))
-            {
-                run.Warn(
-                    $"'{value}' counts as one value. For 'and', repeat --where. For 'or', list values with commas, or make two segments.");
-            }
-
             var key = Segment.NameOf(FlagEdit.CheckedNames([parsed.GetRequiredValue(name)])[0]);
             var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(place.Keyspace), parsed.GetValue(place.Now));
-            return await new FlagWrite(run, target, key, edit, parsed.GetValue(place.OverrideGuard)).RunAsync(mustExist: false);
+            return await new FlagWrite(run, target, key, edit, parsed.GetValue(place.OverrideGuard))
+                .RunAsync(mustExist: false, parsed.GetValue(place.Exact));
         });
     }
 
@@ -194,7 +197,7 @@ internal static class FlagCommands
         var wait = Receipt.WaitOption();
         var verb = new Verb(word, Needs.Write, what, $"qs flag {word} flags checkout")
         {
-            place.Keyspace, place.Flag, place.OverrideGuard, place.Now, wait,
+            place.Keyspace, place.Flag, place.Exact, place.OverrideGuard, place.Now, wait,
         };
         return add(verb, async (parsed, run) =>
         {
@@ -222,7 +225,7 @@ internal static class FlagCommands
                 "percent", Needs.Write, "Rolls a flag out to a share of the users, always the same ones",
                 "qs flag percent flags checkout 25", "qs flag percent flags inbox 10 --by org")
         {
-            place.Keyspace, place.Flag, percent, by, place.OverrideGuard, place.Now,
+            place.Keyspace, place.Flag, percent, by, place.Exact, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
@@ -243,11 +246,11 @@ internal static class FlagCommands
             "target", Needs.Write, "Turns a flag on or off for users, groups and segments",
             "qs flag target flags checkout --user ada --group staff", "qs flag target flags checkout --segment pro --percent 30")
         {
-            place.Keyspace, place.Flag, users, groups, segments, percent, by, exclude, remove, place.OverrideGuard, place.Now,
+            place.Keyspace, place.Flag, users, groups, segments, percent, by, exclude, remove, place.Exact, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
-            var (named, grouped, share) = (parsed.GetValue(users) ?? [], GroupsOf(parsed, groups, segments), parsed.GetValue(percent));
+            var (named, grouped, share) = (place.NamesOf(parsed, users), GroupsOf(parsed, place.NamesOf(parsed, groups), segments), parsed.GetValue(percent));
             var (excludes, removes) = (parsed.GetValue(exclude), parsed.GetValue(remove));
             var problem = named.Length + grouped.Length == 0 ? "Name at least one --user, --group or --segment."
                 : excludes && removes ? "Use either --exclude or --remove."
@@ -269,7 +272,7 @@ internal static class FlagCommands
         var verb = new Verb(
             "schedule", Needs.Write, "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
         {
-            place.Keyspace, place.Flag, from, until, remove, place.OverrideGuard, place.Now,
+            place.Keyspace, place.Flag, from, until, remove, place.Exact, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
@@ -295,7 +298,7 @@ internal static class FlagCommands
             "variant", Needs.Write, "Adds, changes or removes a variant of a flag",
             "qs flag variant flags button green --value green --range 0-50")
         {
-            place.Keyspace, place.Flag, name, value, range, by, users, groups, segments, isDefault, whenOff, remove, place.OverrideGuard,
+            place.Keyspace, place.Flag, name, value, range, by, users, groups, segments, isDefault, whenOff, remove, place.Exact, place.OverrideGuard,
             place.Now,
         };
         return add(verb, (parsed, run) =>
@@ -310,8 +313,8 @@ internal static class FlagCommands
             }
 
             return place.EditAsync(parsed, run, new FlagEdit.Variant(
-                variant, parsed.GetValue(value), RangeOf(parsed.GetValue(range)), parsed.GetValue(users), GroupsOf(parsed, groups, segments),
-                parsed.GetValue(isDefault), parsed.GetValue(whenOff), parsed.GetValue(by)));
+                variant, parsed.GetValue(value), RangeOf(parsed.GetValue(range)), place.NamesOf(parsed, users),
+                GroupsOf(parsed, place.NamesOf(parsed, groups), segments), parsed.GetValue(isDefault), parsed.GetValue(whenOff), parsed.GetValue(by)));
         });
     }
 
@@ -335,12 +338,6 @@ internal static class FlagCommands
         {
             var (named, layers) = (place.Of(parsed, run), parsed.GetValue(prefixes) ?? []);
             var who = new FlagUser(parsed.GetValue(user), parsed.GetValue(groups) ?? [], SegmentOptions.ParseAttributes(parsed.GetValue(attributes) ?? []));
-            foreach (var (repeated, _) in (parsed.GetValue(attributes) ?? []).CountBy(text => text.Split('=')[0])
-                .Where(one => one.Value > 1))
-            {
-                run.Warn($"only the last --attribute {repeated} counts. For a list, write '{repeated}=[a,b]'.");
-            }
-
             if (await named.FindAsync(layers) is not { } stored)
             {
                 return await named.NotFoundAsync();

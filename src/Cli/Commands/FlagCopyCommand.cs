@@ -28,7 +28,7 @@ internal static class FlagCopyCommand
         {
             var (source, name) = (parsed.GetRequiredValue(keyspace), parsed.GetRequiredValue(flag));
             var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(to), parsed.GetValue(now));
-            if (await PlanAsync(run, source, name, target) is not { } copy)
+            if (await FlagCopy.PlanAsync(run.Client.Keyspace(source), name, target.Keyspace, run.Cancellation) is not { } copy)
             {
                 return await new NamedFlag(run, source, name).NotFoundAsync();
             }
@@ -48,19 +48,6 @@ internal static class FlagCopyCommand
             await run.Errors.WriteLineAsync(differs ? advice : "qs: There is no difference.");
             return differs ? ExitCodes.Usage : ExitCodes.Ok;
         });
-    }
-
-    /// <summary>A refusal can quote a flag, whose control characters must not reach the terminal.</summary>
-    private static async Task<FlagCopy?> PlanAsync(Invocation run, string source, string name, WriteTarget target)
-    {
-        try
-        {
-            return await FlagCopy.PlanAsync(run.Client.Keyspace(source), name, target.Keyspace, run.Cancellation);
-        }
-        catch (ArgumentException e)
-        {
-            throw new ArgumentException(e.Message, e);
-        }
     }
 
     private static async Task ShowAsync(Invocation run, FlagCopy copy)

@@ -46,10 +46,9 @@ internal static class FlagDeleteCommand
             var result = await target.Keyspace.DeleteAsync(stored.Key, options, run.Cancellation);
             if (result.Status == CommitStatus.Committed && IsOnNowOrLater(stored.Read(), run.Time.GetUtcNow()))
             {
-                var key = $"{stored.Key}".Replace("'", @"'\''", StringComparison.Ordinal);
-                run.Warn($"the flag '{stored.Name}' was on, so an application that still asks for it loses the feature. "
-                    + "An undo brings it back, but also resets each other key that starts with the same text. "
-                    + $"For a preview, run: qs undo {target.Keyspace.Name} '{key}' --to {result.Revision.Value - 1}");
+                var key = new UndoScope(stored.Name, IsPrefix: false).Words;
+                run.Warn($"the flag '{stored.Name}' was on, so an application that still asks for it loses the feature. For a preview "
+                    + $"of the undo, run: qs undo {target.Keyspace.Name} {key} --to {result.Revision.Value - 1}");
             }
 
             return await target.ReportAsync(result, $"deleted {stored.Name}", new WrittenKey(stored.Key, Exists: false));
@@ -69,7 +68,7 @@ internal static class FlagDeleteCommand
                 throw new ArgumentException($"{problem} Nothing was deleted. Take it out of each flag first, or add --force.");
             }
 
-            run.Warn(problem);
+            run.Warn($"{problem} A flag that excludes it is off from now on.");
         }
         else if (!use.IsComplete)
         {

@@ -1,6 +1,7 @@
 using Quicksilver.Api;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Flags;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -10,10 +11,24 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
     private readonly FlagChange _change =
         new(run.Client, target.Keyspace, target.PushedTo, name, edit, run.Cancellation) { OverridesGuard = overridesGuard };
 
-    public async Task<int> RunAsync(bool mustExist)
+    /// <param name="isExact">The user has confirmed the name, so flags with similar names do not count.</param>
+    public async Task<int> RunAsync(bool mustExist, bool isExact)
     {
         var named = new NamedFlag(run, target.Keyspace.Name.Value, name, isPushed: target.PushedTo is not null);
-        if (await WriteAsync(mustExist) is not { } written)
+        var similar = new SimilarFlags(run, target, name);
+        var isSwitchOff = edit is FlagEdit.Switch { IsOn: false };
+        var written = await _change.WriteAsync(mustExist || !isExact);
+        if (written is null && !mustExist)
+        {
+            if (await similar.FindObjectionAsync(isSwitchOff) is { } objection)
+            {
+                return Removal.NotFound(run, objection);
+            }
+
+            written = await _change.WriteAsync(mustExist: false);
+        }
+
+        if (written is null)
         {
             return await named.NotFoundAsync();
         }
@@ -27,21 +42,7 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         var code = await FinishAsync(written);
         await WriteBackAsync(written, mayBePushing: code == ExitCodes.Unknown);
         await (code == ExitCodes.Ok ? named.ExplainAsync(before, flag, edit) : Task.CompletedTask);
-        return code;
-    }
-
-    /// <summary>The messages can quote a flag, whose control characters must not reach the terminal.</summary>
-    private async Task<WrittenFlag?> WriteAsync(bool mustExist)
-    {
-        try
-        {
-            return await _change.WriteAsync(mustExist);
-        }
-        catch (Exception e) when (e is InvalidDataException or ArgumentException && e.Message != e.Message)
-        {
-            var shown = e.Message;
-            throw e is ArgumentException ? new ArgumentException(shown) : new InvalidDataException(shown);
-        }
+        return code == ExitCodes.Ok && isSwitchOff && !isExact && await similar.ReportStillOnAsync(flag.Name) ? ExitCodes.Error : code;
     }
 
     private async Task<int> FinishAsync(WrittenFlag written)
@@ -64,7 +65,7 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         if (problem is not null)
         {
             run.Warn($"'{stored.Name}' had other edits, which were not pushed and may be missing in '{keyspace}' now. "
-                + $"{problem} To see them, run 'qs get {keyspace} {stored.Name} --at {stored.Entry.Revision}'.");
+                + $"{problem} To see them, run: qs get {keyspace} {Shell.Word(stored.Name)} --at {stored.Entry.Revision}");
         }
         else if (hadEdits)
         {

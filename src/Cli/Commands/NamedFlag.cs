@@ -1,4 +1,3 @@
-using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Flags;
@@ -10,12 +9,6 @@ namespace Quicksilver.Cli.Commands;
 /// <param name="isPushed">The change that is explained has reached all rings.</param>
 internal sealed class NamedFlag(Invocation run, string keyspace, string name, bool isPushed = false)
 {
-    /// <summary>How many keys are searched for near names.</summary>
-    private const int MaxComparedNames = 50_000;
-
-    /// <summary>How many flags of the same name below prefixes are read.</summary>
-    private const int MaxOverrides = 100;
-
     private readonly IKeyspace _keyspace = run.Client.Keyspace(keyspace);
 
     public static FlagDescription Describe(Flag flag) => FlagDescription.Of(flag, TimeProvider.System.GetUtcNow(), TimeZoneInfo.Local);
@@ -73,19 +66,9 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
         Warn(run, flag);
         var isSwitchedOff = edit is FlagEdit.Switch { IsOn: false };
         var warnings = Consequences(before, flag, edit).ToList();
-        if (before is null && isSwitchedOff)
-        {
-            warnings.Add($"THERE WAS NO FLAG '{name}', so no flag of keyspace '{keyspace}' was switched off. It was created, off. " +
-                (await SuggestAsync() ?? "That turns off only an application's own flag of this name."));
-        }
-        else if (before is null && !flag.IsSegment && await SuggestAsync() is { } suggestion)
-        {
-            warnings.Add($"'{name}' is a new flag. {suggestion}");
-        }
-        else if (before is not null)
+        if (before is not null && !isSwitchedOff)
         {
             warnings.AddRange(await AfterWriteAsync(() => FindSpellingsAsync(flag.Name)));
-            warnings.AddRange(isSwitchedOff ? await AfterWriteAsync(() => FindOverridesAsync(flag.Name)) : []);
         }
 
         warnings.ForEach(warning => run.Warn(warning));
@@ -138,49 +121,11 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
             $"'{other}' differs from '{key}' only in case, and was not changed. Applications that ask for it get it. Delete one.")];
     }
 
-    /// <summary>The flags of this name below a prefix that are still on.</summary>
-    private async Task<List<string>> FindOverridesAsync(string key)
-    {
-        var warnings = new List<string>();
-        var others = (await ListNamesAsync()).Where(other => other.EndsWith($"/{key}", StringComparison.OrdinalIgnoreCase));
-        foreach (var other in others.Take(MaxOverrides))
-        {
-            var entry = await _keyspace.GetAsync(other, new() { WithLargeValues = false }, run.Cancellation);
-            if (entry is not null && new StoredFlag(other, other, entry).Read().IsEnabled)
-            {
-                warnings.Add($"'{other}' is still on, also for applications that read it as '{key}'. Use qs flag off {keyspace} {other}"
-                    + (isPushed ? " --now" : ""));
-            }
-        }
-
-        return warnings;
-    }
-
     /// <summary>Null if no name is near.</summary>
-    private async Task<string?> SuggestAsync()
-    {
-        var names = await AfterWriteAsync(ListNamesAsync);
-        var near = FlagNames.Near(name, names);
-        return near.Count == 0 ? null : $"Did you mean {string.Join(" or ", near.Select(other => $"'{other}'"))}?";
-    }
-
-    /// <summary>Of the whole keyspace, or of the flag's folder if the caller may read no more.</summary>
-    private async Task<List<string>> ListNamesAsync()
-    {
-        for (var length = 0; ; length = name.IndexOf('/', length) + 1)
-        {
-            try
-            {
-                var rows =
-                    _keyspace.ScanKeysAsync(new() { Prefix = Encoding.UTF8.GetBytes(name[..length]), PageSize = Limits.MaxScanRows });
-                return await rows.Take(MaxComparedNames).Select(row => row.Key.ToString()).ToListAsync(run.Cancellation);
-            }
-            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && name.IndexOf('/', length) >= 0)
-            {
-                continue;
-            }
-        }
-    }
+    private async Task<string?> SuggestAsync() =>
+        FlagNames.Near(name, await AfterWriteAsync(() => SimilarFlags.ListNamesAsync(_keyspace, name, run.Cancellation))) is [_, ..] near
+            ? SimilarFlags.Question(near)
+            : null;
 
     /// <summary>A read that only gives advice must not make a write that succeeded look like a failure.</summary>
     private static async Task<List<T>> AfterWriteAsync<T>(Func<Task<List<T>>> read)

@@ -19,6 +19,12 @@ internal static partial class SegmentOptions
         var isNumber = CallerAttributes.Parse(value, AttributeKind.Number) is not null;
         var how = ConstraintOperator.All.FirstOrDefault(one => one.Word == (word == "=" && !isNumber ? "in" : word))
             ?? throw new ArgumentException($"--where is '{text}'. Write ATTRIBUTE OPERATOR VALUE, as in 'country in DE,AT'. The operators are {Operators}.");
+        if (Conjunction().IsMatch(Quoted().Replace(value, "x")))
+        {
+            throw new ArgumentException($"--where is '{text}', which can be one constraint or two. For 'and', repeat --where. "
+                + "For 'or', list values with commas, or make two segments. If it is one value, put that value in double quotes.");
+        }
+
         if (how.Kind == AttributeKind.Number && value.Contains('.') && (!isNumber || name.Contains("version", StringComparison.OrdinalIgnoreCase)))
         {
             throw new ArgumentException($"'{word}' compares numbers, for which 2.10 is below 2.3. For versions, write '{name} version{word} {value}'.");
@@ -33,18 +39,21 @@ internal static partial class SegmentOptions
         };
     }
 
-    public static bool LooksLikeConstraints(string value) =>
-        value.ToLowerInvariant().Split(' ').Skip(1).Intersect(["and", "or", "&&", "||"]).Any();
-
     public static Dictionary<string, object?> ParseAttributes(IEnumerable<string> given)
     {
         var attributes = new Dictionary<string, object?>();
         foreach (var text in given)
         {
             var parts = text.Split('=', 2);
-            attributes[parts[0]] = parts is [[_, ..], var value]
-                ? AttributeValues.Parse(value)
-                : throw new ArgumentException($"--attribute is '{text}'. Write NAME=VALUE, as in country=DE.");
+            if (parts is not [[_, ..] name, var value])
+            {
+                throw new ArgumentException($"--attribute is '{text}'. Write NAME=VALUE, as in country=DE.");
+            }
+
+            if (!attributes.TryAdd(name, AttributeValues.Parse(value)))
+            {
+                throw new ArgumentException($"--attribute names '{name}' twice. For a list, write '{name}=[a,b]'.");
+            }
         }
 
         return attributes;
@@ -54,4 +63,11 @@ internal static partial class SegmentOptions
         @"^(?<name>[^\s=!<>]+)\s*(?<not>(?<=\s)not\s+)?(?<word>(?:(?<=\s)version\s*)?[=!<>]=?|(?<=\s)[a-z-]+(?=\s))\s*(?<value>.+)$",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Where();
+
+    [GeneratedRegex("\"[^\"]*\"|'[^']*'")]
+    private static partial Regex Quoted();
+
+    /// <summary>An item of a list can be such a word, as OR is for Oregon.</summary>
+    [GeneratedRegex(@"[^,\s]\s+(and|or)\s+[^,\s]|&&|\|\|", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Conjunction();
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
@@ -12,10 +11,17 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs undo</c></summary>
 internal static class UndoCommand
 {
+    private const int ReadsAtOnce = 16;
+
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = ValueCommands.KeyspaceArgument();
-        var prefix = new AnyText("prefix") { Description = "Prefix of the keys; '' for all keys" };
+        var keys = new AnyText("key")
+        {
+            Description = "One key; a folder, which ends with a slash; or '' for all keys", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var prefix = new Option<string?>("--prefix") { Description = "Instead of a key: all keys with this prefix" };
+        var key = new Option<string?>("--key") { Description = "For one key that ends with a slash" };
         var to = Moment.Option("--to", "State to go back to, as the stable copy served it if the keyspace is staged");
         to.Required = true;
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it the changes are only shown, with their values" };
@@ -28,19 +34,20 @@ internal static class UndoCommand
         var now = WriteTarget.NowOption();
         return add(
             new Verb(
-                "undo", Needs.Write, "Sets all keys with a prefix back to an earlier state",
-                "qs undo flags shop/ --to 15m", "qs undo flags shop/ --to 15m --yes")
+                "undo", Needs.Write, "Sets a key, or all keys with a prefix, back to an earlier state",
+                "qs undo flags checkout --to 15m", "qs undo flags shop/ --to 15m --yes")
             {
-                keyspace, prefix, to, yes, unchangedSince, inParts, overrideGuard, now,
+                keyspace, keys, prefix, key, to, yes, unchangedSince, inParts, overrideGuard, now,
             },
             async (parsed, run) =>
             {
+                var scope = UndoScope.Of(parsed.GetValue(keys), parsed.GetValue(key), parsed.GetValue(prefix));
                 var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
-                var (history, start) = ((KeyspaceHistory)target.Keyspace.History, Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)));
+                var history = (KeyspaceHistory)target.Keyspace.History;
                 var moment = parsed.GetRequiredValue(to)!;
                 var revision = await Moment.FindAsync(moment, history, run.Cancellation);
-                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, moment);
-                var plan = await history.PlanUndoAsync(start, revision, mayNameWrite: Moment.IsRevision(moment), run.Cancellation);
+                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, scope, moment);
+                var plan = await history.PlanUndoAsync(scope.Start, revision, mayNameWrite: Moment.IsRevision(moment), run.Cancellation);
                 Moment.ThrowIfFuture(plan);
                 var staged = await history.FindStagedAsync(run.Cancellation);
                 if (staged is not null)
@@ -49,16 +56,11 @@ internal static class UndoCommand
                         $"qs: '{staged.Name}' is staged, so keys go back only to values that its stable copy has served.");
                 }
 
-                plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, start, plan);
+                plan = await scope.NarrowAsync(run, target.Keyspace, plan);
+                plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, scope, plan);
+                await ThrowIfSegmentIsLostAsync(run, target, staged, plan);
                 if (!parsed.GetValue(yes))
                 {
-                    var check = new SegmentCheck();
-                    foreach (var step in plan.Steps)
-                    {
-                        _ = step.Version is null ? check.Delete(step.Key) : check.Put(step.Key, []);
-                    }
-
-                    await check.WarnAsync(run, target.Served);
                     var preview = new UndoPreview(run, target, staged);
                     await preview.WriteAsync(plan.Steps);
                     return await SumUpAsync(run, plan, preview.Expired);
@@ -75,13 +77,13 @@ internal static class UndoCommand
     }
 
     /// <summary>A key that was created and deleted again needs no undo, but readers may still have it.</summary>
-    private static async Task<UndoPlan> WithServedKeysAsync(Invocation run, WriteTarget target, byte[] prefix, UndoPlan plan)
+    private static async Task<UndoPlan> WithServedKeysAsync(Invocation run, WriteTarget target, UndoScope scope, UndoPlan plan)
     {
-        var steps = plan.Steps.ToList();
+        var (steps, prefix) = (plan.Steps.ToList(), scope.Start);
         target.ThrowIfTooMany(steps.Count);
         await foreach (var key in target.ListServedAsync(prefix).Except(target.ListAsync(target.Keyspace.Name.Value, prefix)))
         {
-            if (!steps.Exists(step => step.Key == key) && !plan.Lost.Contains(key)
+            if (scope.Has(key) && !steps.Exists(step => step.Key == key) && !plan.Lost.Contains(key)
                 && await target.Keyspace.History.ListAsync(key, run.Cancellation).FirstOrDefaultAsync(run.Cancellation) is { } deletion
                 && deletion.Revision <= plan.Seen && plan.LostPrefixes.Count == 0)
             {
@@ -94,16 +96,31 @@ internal static class UndoCommand
     }
 
     /// <summary>The hub would refuse the write, but only after a plan that shows the changes of one ring.</summary>
-    private static async Task ThrowIfStagedAsync(Invocation run, string name, string moment)
+    private static async Task ThrowIfStagedAsync(Invocation run, string name, UndoScope scope, string moment)
     {
-        var to = moment.Contains(' ', StringComparison.Ordinal) ? $"\"{moment}\"" : moment;
         if ((await StagedPast.FindAsync(run.Client, name, run.Cancellation))?.Name == name)
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.GuardRefused,
-                $"Keyspace '{name}' is staged. Run 'qs undo {RolloutNames.Next(name)} PREFIX --to {to}', and the undo passes the rings. "
-                + "If it cannot wait, add --now.");
+                $"Keyspace '{name}' is staged. If the undo cannot wait, add --now. "
+                + $"To let it pass the rings, run: qs undo {RolloutNames.Next(name)} {scope.Words} --to {Shell.Word(moment)}");
         }
+    }
+
+    /// <summary>Each value costs a request. An undo of more keys than one transaction takes is that of a data set.</summary>
+    private static async Task ThrowIfSegmentIsLostAsync(Invocation run, WriteTarget target, StagedPast? staged, UndoPlan plan)
+    {
+        var (check, history) = (new SegmentCheck(), (KeyspaceHistory)target.Keyspace.History);
+        foreach (var part in plan.Steps.Count > Limits.MaxConditions ? [] : plan.Steps.Chunk(ReadsAtOnce))
+        {
+            var entries = await Task.WhenAll(part.Select(step => history.ReadTargetAsync(step, staged, run.Cancellation).AsTask()));
+            foreach (var (step, entry) in part.Zip(entries))
+            {
+                _ = entry is null ? check.Delete(step.Key) : check.Put(step.Key, entry.Value.Span);
+            }
+        }
+
+        await check.ThrowIfPartingAsync(run, target);
     }
 
     private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan, int expired)
@@ -169,7 +186,6 @@ internal static class UndoCommand
 
         var code = await target.FinishAsync(
             result.Revision, [.. plan.Steps.Select(step => new WrittenKey(step.Key, Exists: step.Version is not null))]);
-        await SegmentWarnings.WarnOfStoredAsync(run, target.Served, plan.Steps.Select(step => step.Key));
         return await WarnAsync(run, plan) && code == ExitCodes.Ok ? ExitCodes.Error : code;
     }
 

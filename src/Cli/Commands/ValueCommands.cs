@@ -85,21 +85,21 @@ internal static class ValueCommands
                 var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
                 var id = Key.From(Decode(parsed.GetRequiredValue(key), parsed.GetValue(keyBase64), "the key"));
                 var isBase64 = parsed.GetValue(valueBase64);
-                async Task<int> ReportAsync(CommitResult result, byte[]? written)
-                {
-                    var code = await target.ReportAsync(result, "committed", new WrittenKey(id, Exists: true));
-                    if (written is not null)
-                    {
-                        await new SegmentCheck().Put(id, written).WarnAsync(run, target.Served);
-                    }
+                Task<int> ReportAsync(CommitResult result) => target.ReportAsync(result, "committed", new WrittenKey(id, Exists: true));
 
-                    return code;
+                async Task<int> PutBytesAsync(ReadOnlyMemory<byte> bytes)
+                {
+                    await new SegmentCheck().Put(id, bytes.Span).ThrowIfPartingAsync(run, target);
+                    return await ReportAsync(await target.Keyspace.PutAsync(id, bytes, options, run.Cancellation));
                 }
 
                 async Task<int> PutAsync(Stream input)
                 {
-                    await using var recorded = new RecordedStream(input, Limits.MaxValueBytes);
-                    return await ReportAsync(await target.Keyspace.PutAsync(id, recorded, options, run.Cancellation), recorded.ToArray());
+                    var head = new byte[Limits.MaxValueBytes + 1];
+                    var length = await input.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, run.Cancellation);
+                    return length < head.Length
+                        ? await PutBytesAsync(head.AsMemory(0, length))
+                        : await ReportAsync(await target.Keyspace.PutAsync(id, RewoundStream.Of(input, head), options, run.Cancellation));
                 }
 
                 switch (parsed.GetValue(value), parsed.GetValue(file))
@@ -118,7 +118,7 @@ internal static class ValueCommands
 
                     case ({ } text, null):
                         var bytes = text == "-" ? await ReadBase64Async(run) : Decode(text, isBase64, "the value");
-                        return await ReportAsync(await target.Keyspace.PutAsync(id, bytes, options, run.Cancellation), bytes);
+                        return await PutBytesAsync(bytes);
                     default:
                         throw new ArgumentException("--file and --value-base64 exclude each other.");
                 }

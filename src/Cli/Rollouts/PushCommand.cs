@@ -30,13 +30,8 @@ internal static class PushCommand
                 return ExitCodes.NotFound;
             }
 
-            var code = await PushAsync(run, name, seen);
-            if (code == ExitCodes.Ok)
-            {
-                await SegmentWarnings.WarnOfStoredAsync(run, RolloutNames.Stable(name), wanted);
-            }
-
-            return code;
+            await SegmentChecks.ThrowIfPushPartsAsync(run, name, wanted);
+            return await PushAsync(run, name, seen);
         });
     }
 

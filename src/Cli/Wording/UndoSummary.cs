@@ -14,7 +14,7 @@ internal static class UndoSummary
         {
             return plan.Lost.Count + plan.LostPrefixes.Count > 0
                 ? "qs: No key can be restored."
-                : $"qs: There is nothing to undo for this prefix since revision {plan.To}.";
+                : $"qs: There is nothing to undo since revision {plan.To}.";
         }
 
         var deleted = plan.Steps.Count(step => step.Version is null) + expired;

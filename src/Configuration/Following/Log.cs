@@ -53,7 +53,7 @@ internal static partial class Log
     [LoggerMessage(16, LogLevel.Warning, "This instance has its own values for {Names}, so it does not report on keyspace '{Keyspace}' and no rollout counts it. Outside of development, remove the section Quicksilver:Overrides")]
     public static partial void Overridden(this ILogger logger, string names, string keyspace);
 
-    [LoggerMessage(17, LogLevel.Warning, "The feature flag '{Flag}' targets a segment, but the application gives no attributes, so no caller is in it. Call WithAttributes, or make contexts with IFlagSegments")]
+    [LoggerMessage(17, LogLevel.Warning, "The feature flag '{Flag}' targets a segment, but the application gives no attributes. A segment that needs them selects no caller, and excludes every caller. Call WithAttributes, or make contexts with IFlagSegments")]
     public static partial void FlagLacksAttributes(this ILogger logger, string flag);
 
     [LoggerMessage(18, LogLevel.Warning, "The feature flag '{Flag}' targets a segment, but was evaluated with a context that has no attributes. Make the context with IFlagSegments.ContextOf")]

@@ -57,6 +57,11 @@ internal sealed record FlagDraft(
             {
                 throw new InvalidFlagException(problem);
             }
+
+            if (flag.Segments.Except(savedFlag?.Segments ?? []).Any())
+            {
+                await new SegmentCheck().Put(key, preview.Value.Span).ThrowIfPartingAsync(keyspace, cancellation).ConfigureAwait(false);
+            }
         }
         catch (InvalidFlagException e)
         {

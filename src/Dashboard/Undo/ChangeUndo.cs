@@ -48,7 +48,7 @@ internal sealed record ChangeUndo(UndoPlan Plan, Dictionary<Key, string?> Contes
         {
             throw new BadRequestException(
                 $"This change has more than {MaxKeys} keys, which is too many to list. Import the earlier file again, or run "
-                + $"'qs undo {keyspace.Source} PREFIX --to {before}' for one prefix after the other.", StatusCodes.Status409Conflict);
+                + $"'qs undo {keyspace.Source} --prefix PREFIX --to {before}' for one prefix after the other.", StatusCodes.Status409Conflict);
         }
 
         var plans = new List<UndoPlan>();

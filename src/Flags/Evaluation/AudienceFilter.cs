@@ -21,8 +21,11 @@ internal sealed class AudienceFilter(
     /// <summary>Is told the name of a flag, and the attribute by which it draws, if the caller lacks that attribute.</summary>
     public Action<string, string>? LacksAttribute { get; init; }
 
-    /// <summary>Whether a segment exists without a valid version. A flag that excludes it selects nobody.</summary>
-    public Predicate<string>? IsInvalid { get; init; }
+    /// <summary>Whether a segment is missing or invalid. A rule that excludes it selects nobody.</summary>
+    public required Predicate<string> IsUnusable { get; init; }
+
+    /// <summary>Adds the segments of a rule to a context that lacks them.</summary>
+    public Func<ITargetingContext, AudienceRule, ITargetingContext>? WithSegments { get; init; }
 
     public Task<bool> EvaluateAsync(FeatureFilterEvaluationContext featureFilterContext, ITargetingContext appContext)
     {
@@ -34,11 +37,12 @@ internal sealed class AudienceFilter(
             lacksUser?.Invoke(featureFilterContext.FeatureName);
         }
 
-        if (IsInvalid is not null && rule.Segments.Count > 0 && rule.ForUsers.Audience.Exclusion?.Groups?.Exists(IsInvalid) == true)
+        if (Array.Exists(rule.ExcludedSegments, IsUnusable))
         {
             return Task.FromResult(false);
         }
 
+        appContext = rule.Segments.Count > 0 && WithSegments is not null ? WithSegments(appContext, rule) : appContext;
         var settings = hasUser ? rule.ForUsers : rule.WithoutUser;
         if (rule.By == CallerAttributes.User)
         {

@@ -34,6 +34,8 @@ internal sealed record AudienceRule(TargetingFilterSettings ForUsers, string See
             .Where(Segment.IsName),
         FlagNames.Comparer);
 
+    public string[] ExcludedSegments { get; } = [.. (ForUsers.Audience.Exclusion?.Groups ?? []).Where(Segment.IsName)];
+
     /// <summary>
     /// The percentage that it selects of the callers who are in this group alone. They also take part in the draw of all.
     /// </summary>

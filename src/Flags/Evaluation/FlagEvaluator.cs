@@ -7,7 +7,10 @@ namespace Quicksilver.Flags;
 internal static class FlagEvaluator
 {
     private static readonly AsyncLocal<Evaluation> Current = new();
-    private static readonly AudienceFilter Audience = new(new(), lacksUser: null);
+    private static readonly AudienceFilter Audience = new(new(), lacksUser: null)
+    {
+        IsUnusable = segment => Current.Value!.Segments?.GetValueOrDefault(segment)?.Segment is null,
+    };
 
     /// <summary>One for all flags: each manager binds its filters by reflection.</summary>
     private static readonly FeatureManager Manager = new(new CurrentFlag())
@@ -20,7 +23,9 @@ internal static class FlagEvaluator
         SessionManagers = [new CurrentFlag()],
     };
 
-    public static async ValueTask<FlagResult> EvaluateAsync(Flag flag, string? user, IReadOnlyList<string> groups, TimeProvider time)
+    /// <param name="segments">As <see cref="SegmentedFlag.Segments"/>; null for none.</param>
+    public static async ValueTask<FlagResult> EvaluateAsync(
+        Flag flag, string? user, IReadOnlyList<string> groups, TimeProvider time, IReadOnlyDictionary<string, Flag>? segments = null)
     {
         if (flag.Definition is not { } definition)
         {
@@ -34,7 +39,7 @@ internal static class FlagEvaluator
         }
 
         var hasUser = !string.IsNullOrEmpty(user);
-        var evaluation = Current.Value = new(definition, time);
+        var evaluation = Current.Value = new(definition, time, segments);
         Variant? variant;
         try
         {
@@ -81,7 +86,7 @@ internal static class FlagEvaluator
         return allocation?.Percentile.Any() == true ? "SPLIT" : "STATIC";
     }
 
-    private sealed record Evaluation(FeatureDefinition Definition, TimeProvider Time)
+    private sealed record Evaluation(FeatureDefinition Definition, TimeProvider Time, IReadOnlyDictionary<string, Flag>? Segments)
     {
         public bool IsEnabled { get; set; }
     }

@@ -101,6 +101,11 @@ internal static class DefinitionParser
             {
                 parent[name] = FlagTimes.Format(time);
             }
+            else if (FlagTimes.IsAmbiguous(parent.Text(name)))
+            {
+                throw new InvalidFlagException(
+                    $"the {name} of its time window can begin with the day or with the month. Write it as 2027-01-04T08:00Z");
+            }
         }
     }
 

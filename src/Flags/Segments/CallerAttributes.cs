@@ -24,6 +24,9 @@ internal sealed class CallerAttributes(string? user, IReadOnlyDictionary<string,
     /// </summary>
     public Dictionary<string, string>? Unused { get; private set; }
 
+    /// <summary>Whether every context tells this attribute.</summary>
+    public static bool IsBuiltIn(string name) => name is User or Now or GroupsName;
+
     /// <summary>Null if the text is not of that kind. The same in every culture.</summary>
     public static object? Parse(string? text, AttributeKind kind) => text is null ? null : kind switch
     {

@@ -24,6 +24,8 @@ internal sealed class ConstraintRule
         _set = _isEquality || how.Name == "STR_CONTAINS" ? new(constraint.Values, StringComparer.FromComparison(Comparison)) : null;
     }
 
+    public string Attribute => _constraint.ContextName;
+
     public string Text
     {
         get

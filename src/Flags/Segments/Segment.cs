@@ -62,6 +62,18 @@ internal sealed class Segment
             : throw new InvalidFlagException($"it has more than {MaxValues} values");
     }
 
+    /// <summary>For a caller whose attributes were not given. Null if the answer depends on them.</summary>
+    public bool? HasWithoutAttributes(CallerAttributes caller)
+    {
+        bool? isMember = true;
+        foreach (var rule in _rules)
+        {
+            isMember &= CallerAttributes.IsBuiltIn(rule.Attribute) ? rule.Matches(caller) : null;
+        }
+
+        return isMember;
+    }
+
     /// <summary>Null for a member.</summary>
     public ConstraintRule? FindUnmet(CallerAttributes caller)
     {

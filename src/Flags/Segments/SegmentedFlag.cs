@@ -38,8 +38,8 @@ internal sealed record SegmentedFlag(Flag Flag, IReadOnlyDictionary<string, Flag
         { Segment: { } segment } => $": {segment.Text}.",
         { IsSegment: true } invalid => $" is invalid: {invalid.Problem}.",
         _ when Flag.Name.Contains('/') =>
-            " is in no folder above the flag. Unless another prefix of the application has it, it has no members.",
-        _ => " does not exist, so it has no members.",
+            $" is in no folder above the flag. Unless another prefix of the application has it, {WithoutSegment(name)}.",
+        _ => $" does not exist, so {WithoutSegment(name)}.",
     };
 
     /// <summary>One sentence for each segment: whether the user is in it, and why not. Then what is wrong with the attributes.</summary>
@@ -67,6 +67,10 @@ internal sealed record SegmentedFlag(Flag Flag, IReadOnlyDictionary<string, Flag
             yield return $"The flag draws by the attribute '{needed}'. A caller without it is never drawn.";
         }
     }
+
+    private string WithoutSegment(string name) => Flag.Rules!.Audiences.Any(rule => rule.ExcludedSegments.Contains(name))
+        ? "the flag, which excludes it, is off for everybody"
+        : "it has no members";
 
     private string WhyOff(string segment, FlagUser user)
     {
@@ -101,7 +105,8 @@ internal sealed record SegmentedFlag(Flag Flag, IReadOnlyDictionary<string, Flag
             [.. Segments.Where(one => one.Value.Segment is { } segment && segment.FindUnmet(caller) is null).Select(one => one.Key)];
         Array.ForEach(rules.DrawnBy, attribute => Draws.AddUnit(attribute, caller, groups));
         rules.Split?.AddGroup(caller, groups);
-        var result = await Flag.EvaluateAsync(user.Name, Visitors.GroupsOf(user.Name, user.Groups, groups), time).ConfigureAwait(false);
+        var result = await FlagEvaluator.EvaluateAsync(Flag, user.Name, Visitors.GroupsOf(user.Name, user.Groups, groups), time, Segments)
+            .ConfigureAwait(false);
         return result with
         {
             NeedsAttribute = Array.Find(rules.DrawnBy, attribute => caller.UnitOf(attribute) is null), UnusedAttributes = caller.Unused,

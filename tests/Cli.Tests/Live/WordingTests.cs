@@ -18,12 +18,12 @@ public abstract class WordingTests(LiveNode node, bool isOutputSeen) : KeyspaceS
         await PutAsync("a", "b", "c");
         var to = await PutAsync("z");
         await ExpectErrorsAsync(
-            $"undo KS a --to {to}", 0, $"qs: There is nothing to undo for this prefix since revision {to}.",
+            $"undo KS a --to {to}", 0, $"qs: There is nothing to undo since revision {to}.",
             $"qs: nothing to undo: no key has changed since revision {to}.");
         await PutAsync("a", "bb", "d");
         await QsAsync("delete KS b");
         await ExpectErrorsAsync(
-            $"undo KS b --to {to}", 2,
+            $"undo KS --prefix b --to {to}", 2,
             $"qs: This would roll back 1 key to revision {to} and delete 1 key. Nothing was changed.\n"
                 + "qs: To confirm, add --yes --if-unchanged-since *",
             $"qs: 1 keys would be set as at revision {to}, 1 deleted. Nothing was changed: say --yes --if-unchanged-since * to do it.");

@@ -1,7 +1,7 @@
 namespace Quicksilver.Configuration.Tests;
 
 /// <summary>
-/// Goal: no command parts a flag from its segments in silence. Method: each command of <c>qs</c> that can, at a real node.
+/// Goal: commands refuse to part a flag from its segments. Method: each command of <c>qs</c> that can, at a real node.
 /// </summary>
 [Collection(FlagNode.Name)]
 public sealed class FlagWithSegmentsTests(Node node)
@@ -17,49 +17,96 @@ public sealed class FlagWithSegmentsTests(Node node)
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("delete KS segments/paying", 0, InUse)]
-    [InlineData("delete KS --prefix segments/", 2, InUse)]
-    [InlineData("delete KS --prefix segments --yes", 0, InUse)]
-    [InlineData("flag delete KS segments/paying", 2, InUse)]
+    [InlineData("delete KS segments/paying", InUse)]
+    [InlineData("delete KS --prefix segments/", InUse)]
+    [InlineData("delete KS --prefix s --yes", InUse)]
+    [InlineData("flag delete KS segments/paying", InUse)]
+    [InlineData("undo KS segments/ --to START", InUse)]
+    [InlineData("undo KS segments/paying --to START --yes", InUse)]
+    [InlineData("put KS-2 reports --file DIR/reports", Missing)]
+    [InlineData("plan KS-2 DIR --owner team", Missing)]
+    [InlineData("apply KS-2 DIR --owner team", Missing)]
+    [InlineData("flag target KS-2 reports --segment paying", Missing)]
+    [InlineData("flag variant KS-2 reports green --segment paying", Missing)]
+    [InlineData("flag target KS reports --segment payng --exclude", "Did you mean 'paying'?")]
+    public async Task A_command_that_would_part_them_changes_nothing(string line, string expected)
+    {
+        await PrepareAsync();
+        var start = (await node.Keyspace(_keyspace).GetAsync("other", cancellation: Stop))!.Revision;
+        var before = await QsAsync("scan KS") + await QsAsync("scan KS-2");
+
+        Assert.Contains(expected, await QsAsync(line.Replace("START", $"{start}"), 2), StringComparison.Ordinal);
+        Assert.Equal(before, await QsAsync("scan KS") + await QsAsync("scan KS-2"));
+    }
+
+    [Fact]
+    public async Task A_flag_that_lacks_its_segment_can_be_edited_and_switched_off_but_not_copied_or_restored()
+    {
+        await PrepareAsync();
+        var parted = await node.Keyspace(_keyspace).DeleteAsync("segments/paying", cancellation: Stop);
+
+        await QsAsync("flag off KS reports");
+        await QsAsync("flag percent KS reports 5");
+        await QsAsync("put KS reports --file DIR/reports");
+        Assert.Contains(Missing, await QsAsync("flag copy KS reports --to KS-2 --yes", 2), StringComparison.Ordinal);
+        await QsAsync("flag delete KS reports");
+        Assert.Contains(Missing, await QsAsync($"undo KS reports --to {parted.Revision} --yes", 2), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_folder_can_be_deleted_unless_a_flag_outside_of_it_needs_its_segment()
+    {
+        await PrepareAsync();
+        await QsAsync("flag segment KS base/segments/staff --where role=admin");
+        await QsAsync("flag segment KS prod/segments/paying --where plan=team");
+        await QsAsync("flag target KS prod/pay --segment staff");
+
+        Assert.Contains("used by the flag 'prod/pay'", await QsAsync("delete KS --prefix base/ --yes", 2), StringComparison.Ordinal);
+        await QsAsync("delete KS --prefix prod/ --yes");
+        await QsAsync("delete KS --prefix base/ --yes");
+    }
+
+    [Theory]
     [InlineData("flag delete KS segments/paying --force", 0, InUse)]
     [InlineData("flag segment KS paying --where plan=team", 0, "It is used by the flag 'reports'")]
     [InlineData("export KS --prefix reports", 0, "'reports' without its segment 'segments/paying'")]
     [InlineData("import KS DIR.ndjson --delete-missing", 2, InUse)]
     [InlineData("import KS DIR.ndjson --delete-missing --yes", 0, InUse)]
     [InlineData("import KS-2 DIR.ndjson", 0, Missing)]
-    [InlineData("put KS-2 reports --file DIR/reports", 0, Missing)]
-    [InlineData("plan KS-2 DIR --owner team", 0, Missing)]
-    [InlineData("undo KS segments/ --to START", 2, InUse)]
-    [InlineData("undo KS segments/ --to START --yes", 0, InUse)]
     public async Task A_command_that_parts_them_names_the_flag(string line, int exitCode, string expected)
     {
         await PrepareAsync();
-        var start = (await node.Keyspace(_keyspace).GetAsync("other", cancellation: Stop))!.Revision;
-        Assert.Contains(expected, await QsAsync(line.Replace("START", $"{start}"), exitCode), StringComparison.Ordinal);
+        Assert.Contains(expected, await QsAsync(line, exitCode), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_apply_names_the_flag_only_if_it_stays_behind()
+    public async Task An_apply_deletes_a_segment_only_if_no_flag_stays_behind()
     {
         await PrepareAsync();
         var segments = Directory.CreateDirectory(node.PathOf($"{_keyspace}/segments"));
         await File.WriteAllTextAsync(Path.Combine(segments.FullName, "paying"), await QsAsync("get KS segments/paying"), Stop);
         Assert.DoesNotContain("warning", await QsAsync("apply KS-2 DIR --owner team"), StringComparison.Ordinal);
         segments.Delete(recursive: true);
-        Assert.Contains(InUse, await QsAsync("plan KS-2 DIR --owner team"), StringComparison.Ordinal);
+        Assert.Contains(InUse, await QsAsync("apply KS-2 DIR --owner team", 2), StringComparison.Ordinal);
         await File.WriteAllTextAsync(node.PathOf($"{_keyspace}/reports"), "on", Stop);
         Assert.DoesNotContain("warning", await QsAsync("apply KS-2 DIR --owner team"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_push_names_the_segment_that_it_leaves_behind_and_a_copy_pushes_both()
+    public async Task A_push_refuses_to_leave_a_segment_behind_and_a_copy_pushes_both()
     {
         await PrepareAsync();
         await QsAsync("rollout set KS-2 --ring hub --bake 1h");
         await QsAsync("flag copy KS reports --to KS-2.next --yes");
-        Assert.Contains(Missing, await QsAsync("rollout push KS-2 reports"), StringComparison.Ordinal);
+        Assert.Contains(Missing, await QsAsync("rollout push KS-2 reports", 2), StringComparison.Ordinal);
         await QsAsync("flag copy KS reports --to KS-2 --yes --now");
         Assert.StartsWith("on", await QsAsync("flag eval KS-2 reports --attribute plan=pro"), StringComparison.Ordinal);
+
+        await QsAsync("flag delete KS-2.next reports");
+        Assert.Contains(InUse, await QsAsync("delete KS-2 segments/paying --now", 2), StringComparison.Ordinal);
+        await QsAsync("delete KS-2.next segments/paying");
+        Assert.Contains(InUse, await QsAsync("rollout push KS-2 segments/paying", 2), StringComparison.Ordinal);
+        await QsAsync("rollout push KS-2 segments/paying reports");
     }
 
     [Fact]

@@ -28,11 +28,10 @@ public sealed class SegmentTests(Node node) : IDisposable
     public async Task A_share_of_a_segment_only_grows_and_qs_says_why_a_user_is_not_in_it()
     {
         await node.PutAsync("pro", ("other", "on"));
-        Assert.Contains("does not exist, so it has no members", await QsAsync("flag target pro pay --segment new --percent 30"), StringComparison.Ordinal);
-        Assert.Contains("targets the segment 'new', which does not exist", await QsAsync("flag list pro"), StringComparison.Ordinal);
         Assert.Contains(
             "Callers are in it if country is DE or AT, and app is version 5.9.0 or later.",
             await QsAsync("flag segment pro new --where country_in_DE,AT --where app_version>=_5.9.0"), StringComparison.Ordinal);
+        await QsAsync("flag target pro pay --segment new --percent 30");
         using var app = Start("pro");
         async Task<List<int>> SelectedAsync(string version) => await Enumerable.Range(0, 400).ToAsyncEnumerable().Where((user, stop) => app
             .Get<IVariantFeatureManager>()
@@ -143,12 +142,76 @@ public sealed class SegmentTests(Node node) : IDisposable
     [InlineData("flag segment refused two --where appVersion>=2.3", "2.10 is below 2.3")]
     [InlineData("flag segment refused two --where country_is_DE", "The operators are in, not in,")]
     [InlineData("flag segment refused two --where price_>_1,5", "needs a number")]
+    [InlineData("flag segment refused two --where a_in_b_and_c_>_1", "repeat --where")]
+    [InlineData("flag segment refused two --where a_in_\"b\"_OR_c_in_\"d\"", "repeat --where")]
+    [InlineData("flag segment refused two --where a=b&&c>1", "repeat --where")]
+    [InlineData("flag target refused pay --user ada,bob --exclude", "repeat --user")]
+    [InlineData("flag variant refused pay green --group staff;admins", "repeat --group")]
+    [InlineData("flag eval refused pay --attribute role=a --attribute role=b", "role=[a,b]")]
     [InlineData("flag eval refused pay --attribute DE", "NAME=VALUE")]
     public async Task A_mistake_is_refused_with_its_fix(string line, string expected)
     {
         await node.PutAsync("refused", ("pay", "on"));
         await QsAsync("flag segment refused one --where country!=DE");
         Assert.Contains(expected, await QsAsync(line, 2), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_quoted_value_may_have_the_word_and()
+    {
+        await node.PutAsync("quoted", ("pay", "on"));
+        Assert.Contains(
+            "place is Trinidad and Tobago or OR.",
+            await QsAsync("flag segment quoted one --where place_in_\"Trinidad_and_Tobago\",_OR"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("seats", "seats>=1000", "--exclude", false, false)]
+    [InlineData("user", "targetingKey=ada", "--exclude", false, true)]
+    [InlineData("group", "groups_in_staff", "--exclude", false, true)]
+    [InlineData("both", "targetingKey=ada --where seats>=1000", "--exclude", false, true)]
+    [InlineData("named", "targetingKey=ada", "--percent 100", true, false)]
+    [InlineData("lenient", "plan!=free --or-missing", "--percent 100", false, false)]
+    public async Task Without_attributes_segments_are_computed_from_the_context_and_a_doubt_turns_the_flag_off(
+        string name, string constraints, string how, bool forAda, bool forBob)
+    {
+        var keyspace = $"plain-{name}";
+        await node.PutAsync(keyspace, ("pay", "on"));
+        await QsAsync($"flag segment {keyspace} one --where {constraints}");
+        await QsAsync($"flag target {keyspace} pay --segment one {how}");
+        using var app = new App(node.Url, builder => builder
+            .AddQuicksilverFeatureManagement(keyspace, options => options.StartTimeout = Eventually.Deadline).WithTargeting<Ada>());
+        var flags = app.Get<IFeatureManager>();
+
+        Assert.Equal(forAda, await flags.IsEnabledAsync("pay"));
+        Assert.Equal(forAda, await flags.IsEnabledAsync("pay", await new Ada().GetContextAsync()));
+        Assert.Equal(forBob, await flags.IsEnabledAsync("pay", new TargetingContext { UserId = "bob" }));
+    }
+
+    [Fact]
+    public async Task A_flag_that_excludes_a_missing_segment_is_off_in_the_package_at_a_node_and_in_qs()
+    {
+        await node.PutAsync("lost", ("betting", "on"));
+        await QsAsync("flag segment lost minors --where age<18");
+        await QsAsync("flag target lost betting --segment minors --exclude");
+        var adult = new Dictionary<string, object?> { ["age"] = 30 };
+        using var app = new App(node.Url, builder => builder
+            .AddQuicksilverFeatureManagement("lost", options => options.StartTimeout = Eventually.Deadline).WithAttributes(_ => adult));
+        async Task<bool[]> EvaluateAllAsync() =>
+        [
+            await app.Get<IFeatureManager>().IsEnabledAsync("betting"),
+            await app.Get<IFeatureManager>().IsEnabledAsync("betting", app.Get<IFlagSegments>().ContextOf("ada", null, adult)),
+            (bool)(await EvaluateAsync("lost", "/betting", adult))["value"]!,
+            (bool)(await EvaluateAsync("lost", "", adult))["flags"]![0]!["value"]!,
+            (await QsAsync("flag eval lost betting --attribute age=30")).StartsWith("on", StringComparison.Ordinal),
+        ];
+        Assert.DoesNotContain(false, await EvaluateAllAsync());
+
+        await node.Keyspace("lost").DeleteAsync("segments/minors", cancellation: Stop);
+        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
+
+        Assert.DoesNotContain(true, await EvaluateAllAsync());
+        Assert.Contains("targets the segment 'minors', which does not exist", await QsAsync("flag list lost"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -170,6 +233,7 @@ public sealed class SegmentTests(Node node) : IDisposable
     public async Task An_application_without_attributes_logs_that_once()
     {
         await node.PutAsync("unaware", ("pay", "on"));
+        await QsAsync("flag segment unaware one --where plan=pro");
         await QsAsync("flag target unaware pay --segment one");
         using var app = Start("unaware");
         Assert.False(await app.Get<IFeatureManager>().IsEnabledAsync("pay") || await app.Get<IFeatureManager>().IsEnabledAsync("pay"));
@@ -255,6 +319,11 @@ public sealed class SegmentTests(Node node) : IDisposable
     {
         using var answer = await _http.PostAsJsonAsync($"{node.Url}/flags/{keyspace}/ofrep/v1/evaluate/flags{flag}", new { context }, Stop);
         return (await answer.Content.ReadFromJsonAsync<JsonNode>(Stop))!;
+    }
+
+    private sealed class Ada : ITargetingContextAccessor
+    {
+        public ValueTask<TargetingContext> GetContextAsync() => new(new TargetingContext { UserId = "ada", Groups = ["staff"] });
     }
 
     private sealed class Visitor : ITargetingContextAccessor

@@ -74,7 +74,7 @@ public sealed class DeleteLimitTests(DeleteLimitTests.Callers callers) : IClassF
         await _rounds.AdminAsync($"guard set {verb} --deletes 1200 --yes");
         await File.WriteAllTextAsync(file, "", Stop);
 
-        var line = verb == "apply" ? apply : $"undo undo K --to {start.Revision} --in-parts --yes";
+        var line = verb == "apply" ? apply : $"undo undo --prefix K --to {start.Revision} --in-parts --yes";
         Assert.Equal(7, (await _rounds.QsAsync(verb, line)).Code);
         Assert.Contains("right to manage", (await _rounds.QsAsync(verb, $"{line} --override-guard")).Errors, StringComparison.Ordinal);
         Assert.Equal(1_501, (await ReplaceTests.StoredAsync(keys)).Count);

@@ -54,7 +54,7 @@ export function DeleteFlag({ keyspace, id, entry, view, refresh, close }: Delete
             <GitNotice metadata={seen.metadata} isDeleting />
             {!view.isSegment && <p>Applications that still ask for this flag get their own default. Its segments stay.</p>}
             {view.isSegment && use.value !== null && <UsedBy keyspace={keyspace.name} use={use.value} />}
-            {isUsed && <p class="notice attention">These flags will neither target nor exclude its members.</p>}
+            {isUsed && <p class="notice attention">A flag that targets it loses its members. A flag that excludes it is then off for everybody.</p>}
             <Failure problem={use.problem} />
             <p class="soft">{keyspace.isStaged && 'Readers lose it with a rollout. '}You can restore it from its history.</p>
         </Confirm>
