@@ -23,6 +23,9 @@ internal sealed class FlagChange(
 
     public bool OverridesGuard { get; init; }
 
+    /// <summary>Gets a stored flag, the edit and its result. A text that it returns refuses the edit.</summary>
+    public Func<Flag, FlagEdit, Flag, string?>? FindObjection { get; init; }
+
     private bool IsSwitchOff => edit is FlagEdit.Switch { IsOn: false };
 
     /// <summary>
@@ -40,6 +43,11 @@ internal sealed class FlagChange(
             }
 
             var edited = Apply(basis ?? Blank(stored));
+            if (basis is not null && FindObjection?.Invoke(basis.Read(), edit, edited.Flag) is { } objection)
+            {
+                throw new ArgumentException(objection);
+            }
+
             if (edited.Flag.Segments.Except(basis?.Read().Segments ?? []).Any())
             {
                 await new SegmentCheck().Put(edited.Flag.Name, Encoding.UTF8.GetBytes(edited.Text))
@@ -177,7 +185,9 @@ internal sealed class FlagChange(
         {
             var key = stored.Name;
             var now = pushedTo is null ? "" : " --now";
-            var advice = IsSwitchOff ? $"To replace it, run: qs put {keyspace.Name} {Shell.Word(key)} off{now}" : $"Correct it with qs put{now}.";
+            var advice = IsSwitchOff
+                ? $"To replace it, run: qs put {keyspace.Name} {Shell.Word(key)} off{now}"
+                : "Correct it with qs put" + now + ".";
             throw edit is FlagEdit.Constrain
                 ? new ArgumentException($"The segment would be invalid: {e.Message}. Nothing was changed.")
                 : new InvalidDataException($"The flag '{key}' is invalid: {e.Message}. Nothing was changed. {advice}");

@@ -27,7 +27,7 @@ internal static class ApplyCommands
     {
         var verb = new Verb(
             "apply", Needs.Write, "Updates keys to match files, in one transaction. Stops at keys that were changed by hand",
-            "qs apply flags flags/ --owner shop-repo --note v1.4", "qs apply shop appsettings.json --format appsettings --into prod/");
+            "qs apply flags flags/ --flags --owner shop-repo", "qs apply shop appsettings.json --format appsettings --into prod/");
         var read = AddOptions(verb);
         var id = new Option<string?>("--plan") { Description = "Only if the plan still has this id", HelpName = "ID" };
         verb.Options.Add(id);

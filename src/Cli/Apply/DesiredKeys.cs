@@ -109,9 +109,17 @@ internal sealed class DesiredKeys(InputOptions options)
         }
 
         var name = Path.GetFileName(file.Name.AsSpan());
-        if (name is [.., '~'] or ['#', .., '#'] or "Thumbs.db" or "desktop.ini" || Path.GetExtension(name) is ".orig" or ".rej" or ".bak")
+        if (!options.IsRaw && (name is [.., '~'] or ['#', .., '#'] or "Thumbs.db" or "desktop.ini"
+            || Path.GetExtension(name) is ".orig" or ".rej" or ".bak"))
         {
-            Warn($"{file.Path}: it looks like a file that a tool left behind, and becomes a key.");
+            throw new FormatException("it looks like a file that a tool left behind. Delete it, or add --raw to store all files as they are.");
+        }
+
+        if (options is { IsRaw: false, AreFlags: false } && InputKind.IsFlagFile(file.Name, value))
+        {
+            throw new FormatException(
+                "it is a feature flag, which applications would not find under a key that ends in .json. "
+                + "Add --flags, or add --raw to store all files as they are.");
         }
 
         var record = ImportRecord.Of([.. _into, .. Encoding.UTF8.GetBytes(file.Name)], value);
@@ -121,14 +129,12 @@ internal sealed class DesiredKeys(InputOptions options)
             var key = Key.From(options.Into + keyName);
             if (Names(key))
             {
-                Warn($"{file.Path}: another file is '{key}', so this one is '{record.Key}'. Remove one of them.");
+                throw new FormatException($"another file is the flag '{key}' too. Remove one of them.");
             }
-            else
-            {
-                _byPath.Add(record.Key, key);
-                Renamed.Add(key);
-                record = record with { Key = key };
-            }
+
+            _byPath.Add(record.Key, key);
+            Renamed.Add(key);
+            record = record with { Key = key };
         }
 
         Add(record, () => file.Path);
@@ -216,9 +222,17 @@ internal sealed class DesiredKeys(InputOptions options)
         var flag = record.Value.Length > Limits.MaxValueBytes
             ? Flag.Invalid(name, $"it has more than {Limits.MaxValueBytes} bytes")
             : Flag.Read(name, TextFile.TextOf(record.Value));
-        if (options.AreFlags && (flag.Fault?.WithoutValues ?? flag.Problem) is { } problem)
+        if ((flag.Fault?.WithoutValues ?? flag.Problem) is { } problem)
         {
             Problems.Add($"{place()}: the {flag.Kind} '{name}' is invalid: {problem}.");
+            return;
+        }
+
+        // Without its conditions, a flag is on for everybody.
+        if (FlagWarnings.FindMisspeltFields(flag.Document!).FirstOrDefault(field => field.IsLacking) is ({ } written, var meant, _))
+        {
+            Problems.Add($"{place()}: flag '{name}': The field '{written}' has no effect. Write '{meant}', or remove it.");
+            return;
         }
 
         // The readers of these formats have warned already.

@@ -26,6 +26,11 @@ internal class InputKind
 
     public static bool IsJson(string name) => name.EndsWith(AppSettingsFile.JsonSuffix, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Whether a file is NAME.json, and has a field that only the definition of a feature flag has.</summary>
+    public static bool IsFlagFile(string file, byte[] content) =>
+        IsJson(file) && content.Length <= Limits.MaxValueBytes && content.AsSpan().IndexOf("\"client_filters\""u8) >= 0
+        && Flag.Read(file, TextFile.TextOf(content)).Document?.Filters.Any() == true;
+
     /// <summary>The key of a file of a directory, without the prefix; null if the file is not a key.</summary>
     public virtual string? NameOf(string file, byte[] content) => file;
 

@@ -37,7 +37,7 @@ internal static class FlagCommands
 
         public Option<bool> Now { get; } = WriteTarget.NowOption();
 
-        public Option<bool> Exact { get; } = new("--exact") { Description = "The names are meant as typed, even if others are similar" };
+        public Option<bool> Exact { get; } = new("--exact") { Description = "Confirm a command that was refused as a likely mistake" };
 
         /// <summary>The users or groups of an option. A name of a directory, such as CN=ada,DC=shop, has commas of its own.</summary>
         public string[] NamesOf(ParseResult parsed, Option<string[]> option) => [.. (parsed.GetValue(option) ?? []).Select(name =>
@@ -51,8 +51,8 @@ internal static class FlagCommands
         public async Task<int> EditAsync(ParseResult parsed, Invocation run, FlagEdit edit, bool mustExist = false)
         {
             var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(Keyspace), parsed.GetValue(Now));
-            return await new FlagWrite(run, target, parsed.GetRequiredValue(Flag), edit, parsed.GetValue(OverrideGuard))
-                .RunAsync(mustExist, parsed.GetValue(Exact));
+            return await new FlagWrite(run, target, parsed.GetRequiredValue(Flag), edit, parsed.GetValue(OverrideGuard), parsed.GetValue(Exact))
+                .RunAsync(mustExist);
         }
     }
 
@@ -90,8 +90,8 @@ internal static class FlagCommands
                 .Select(text => SegmentOptions.ParseConstraint(text, parsed.GetValue(anyCase), parsed.GetValue(orMissing)))]);
             var key = Segment.NameOf(FlagEdit.CheckedNames([parsed.GetRequiredValue(name)])[0]);
             var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(place.Keyspace), parsed.GetValue(place.Now));
-            return await new FlagWrite(run, target, key, edit, parsed.GetValue(place.OverrideGuard))
-                .RunAsync(mustExist: false, parsed.GetValue(place.Exact));
+            return await new FlagWrite(run, target, key, edit, parsed.GetValue(place.OverrideGuard), parsed.GetValue(place.Exact))
+                .RunAsync(mustExist: false);
         });
     }
 
@@ -237,7 +237,7 @@ internal static class FlagCommands
     private static Command Target(Register add)
     {
         var (place, users, groups) = (new Place(), Repeated("--user", "A user"), Repeated("--group", "A group"));
-        var percent = new Option<string?>("--percent") { Description = "Share of the members of each group and segment. Default 100" };
+        var percent = new Option<string?>("--percent") { Description = "Share of the members of each group and segment. Default: as before, or 100" };
         var segments = Repeated("--segment", "A segment");
         var by = By("all percentages of the flag");
         var exclude = new Option<bool>("--exclude") { Description = "The flag is off for them, whatever else targets them" };
@@ -256,7 +256,7 @@ internal static class FlagCommands
                 : excludes && removes ? "Use either --exclude or --remove."
                 : share is not null && (grouped.Length == 0 || excludes || removes) ? "--percent is the share of a --group or --segment that is targeted. For all users, use qs flag percent."
                 : null;
-            var ofGroup = problem is null ? PercentOf(share ?? "100") : throw new ArgumentException(problem);
+            double? ofGroup = problem is not null ? throw new ArgumentException(problem) : share is null ? null : PercentOf(share);
             var how = removes ? FlagEdit.Targeting.Remove : excludes ? FlagEdit.Targeting.Exclude : FlagEdit.Targeting.Include;
             var edit = new FlagEdit.Target(how, named, grouped, ofGroup, parsed.GetValue(by));
             return place.EditAsync(parsed, run, edit, mustExist: removes || excludes);
@@ -366,7 +366,7 @@ internal static class FlagCommands
             else if (result.Problem is null)
             {
                 string[] cells = [result.IsEnabled ? "on" : "off", result.Variant ?? "", Encoding.UTF8.GetString(result.Value ?? [])];
-                    run.WriteRow(cells[..(Array.FindLastIndex(cells, cell => cell.Length > 0) + 1)]);
+                run.WriteRow(cells[..(Array.FindLastIndex(cells, cell => cell.Length > 0) + 1)]);
             }
 
             return result.Problem is null ? ExitCodes.Ok : throw new InvalidDataException($"The flag '{name}' is invalid: {result.Problem}.");

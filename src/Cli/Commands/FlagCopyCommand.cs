@@ -17,12 +17,13 @@ internal static class FlagCopyCommand
         var flag = new Argument<string>("flag") { Description = "Name of the flag, which is its key" };
         var to = new Option<string>("--to") { Description = "The keyspace that gets the copy", HelpName = "KEYSPACE", Required = true };
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it the differences are only shown" };
+        var force = new Option<bool>("--force") { Description = "Copy although other flags change too, or the copy would differ" };
         var (overrideGuard, now) = (ValueCommands.OverrideGuard(), WriteTarget.NowOption());
         var verb = new Verb(
             "copy", Needs.Write, "Copies a flag with its segments to another keyspace, in one transaction",
             "qs flag copy staging checkout --to flags --yes")
         {
-            keyspace, flag, to, yes, overrideGuard, now,
+            keyspace, flag, to, yes, force, overrideGuard, now,
         };
         return add(verb, async (parsed, run) =>
         {
@@ -36,6 +37,11 @@ internal static class FlagCopyCommand
             await ShowAsync(run, copy);
             if (parsed.GetValue(yes))
             {
+                if (copy.Warnings is [_, ..] && copy.Steps.Any(step => step.IsChange) && !parsed.GetValue(force))
+                {
+                    throw new ArgumentException("Nothing was changed, because of the warnings above. To copy the flag anyway, add --force.");
+                }
+
                 return await target.ReportAsync(
                     await copy.CommitAsync(target.Keyspace, parsed.GetValue(overrideGuard), run.Cancellation),
                     $"copied {name}", [.. copy.Steps.Select(step => new WrittenKey(step.After.Key, Exists: true))]);

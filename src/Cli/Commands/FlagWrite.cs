@@ -6,13 +6,15 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Commands;
 
 /// <summary>Makes a <see cref="FlagChange"/>, pushes it if that was asked for, and says how each step ended.</summary>
-internal sealed class FlagWrite(Invocation run, WriteTarget target, string name, FlagEdit edit, bool overridesGuard)
+/// <param name="isExact">The user has confirmed the command, so neither similar names nor further effects refuse it.</param>
+internal sealed class FlagWrite(Invocation run, WriteTarget target, string name, FlagEdit edit, bool overridesGuard, bool isExact)
 {
-    private readonly FlagChange _change =
-        new(run.Client, target.Keyspace, target.PushedTo, name, edit, run.Cancellation) { OverridesGuard = overridesGuard };
+    private readonly FlagChange _change = new(run.Client, target.Keyspace, target.PushedTo, name, edit, run.Cancellation)
+    {
+        OverridesGuard = overridesGuard, FindObjection = isExact ? null : DoubtfulEdits.FindObjection,
+    };
 
-    /// <param name="isExact">The user has confirmed the name, so flags with similar names do not count.</param>
-    public async Task<int> RunAsync(bool mustExist, bool isExact)
+    public async Task<int> RunAsync(bool mustExist)
     {
         var named = new NamedFlag(run, target.Keyspace.Name.Value, name, isPushed: target.PushedTo is not null);
         var similar = new SimilarFlags(run, target, name);

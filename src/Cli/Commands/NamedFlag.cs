@@ -85,24 +85,6 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
             yield return $"'{flag.Name}' is off. This takes effect after qs flag on.";
         }
 
-        if (edit is FlagEdit.Constrain { Constraints: var constraints } && !constraints.Any(one => one.OrMissing)
-            && before?.Read().Form?.Constraints?.FirstOrDefault(one => one.OrMissing) is { } lenient)
-        {
-            yield return $"callers without the attribute '{lenient.ContextName}' could be in this segment until now. "
-                + "To keep them, add --or-missing.";
-        }
-
-        if (edit is FlagEdit.Percent && before?.Read() is { Segments: [var first, ..], Form.Audience: { Percent: 0, Groups: [_, ..] } })
-        {
-            yield return "this is the share of all users, and the flag's segments keep theirs. "
-                + $"To change the share of a segment, use qs flag target with --segment {Segment.ShortName(first)} and --percent.";
-        }
-
-        if (!flag.IsBoolean && before?.Read().IsBoolean == true)
-        {
-            yield return $"'{flag.Name}' now has the values of its variants. Applications that ask OpenFeature for true or false get their default.";
-        }
-
         if (!flag.IsBoolean && !flag.IsEnabled && flag.Definition!.Allocation?.DefaultWhenDisabled is null)
         {
             yield return $"'{flag.Name}' has no value while it is off, so applications use their default. Set one with qs flag variant --when-off.";

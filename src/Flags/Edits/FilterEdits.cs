@@ -48,7 +48,11 @@ internal static class FilterEdits
             audience.AddTexts("Users", users);
             foreach (var group in groups)
             {
-                audience.List("Groups").Named("Name", group)["RolloutPercentage"] = FlagEdit.CheckedShare(edit.Share);
+                var entry = audience.List("Groups").Named("Name", group);
+                if (edit.Share is not null || entry.Field("RolloutPercentage") is null)
+                {
+                    entry["RolloutPercentage"] = FlagEdit.CheckedShare(edit.Share ?? 100);
+                }
             }
 
             return;

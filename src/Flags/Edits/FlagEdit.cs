@@ -33,8 +33,8 @@ internal abstract record FlagEdit
         }
     }
 
-    /// <param name="Share">Of the members of each included group.</param>
-    public sealed record Target(Targeting How, string[] Users, string[] Groups, double Share = 100, string? By = null) : FlagEdit
+    /// <param name="Share">Of the members of each included group. With null, a group keeps its share, and a new one gets 100.</param>
+    public sealed record Target(Targeting How, string[] Users, string[] Groups, double? Share = null, string? By = null) : FlagEdit
     {
         public override void Apply(FlagDocument flag)
         {

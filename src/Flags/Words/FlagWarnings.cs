@@ -45,6 +45,15 @@ internal static class FlagWarnings
             yield return $"The field '{ForeignObject.OldFilters}' is of the older schema, and has no effect. {ForeignObject.Conversion}.";
         }
 
+        foreach (var (name, meant, _) in FindMisspeltFields(flag))
+        {
+            yield return $"The field '{name}' has no effect. Write '{meant}'.";
+        }
+    }
+
+    /// <returns>Each field with the one of the schema that it resembles, and whether the flag lacks that one.</returns>
+    public static IEnumerable<(string Name, string Meant, bool IsLacking)> FindMisspeltFields(FlagDocument flag)
+    {
         List<(JsonNode? Parent, string[] Known)> places =
         [
             (flag.Json, ["enabled", "conditions", "variants", "allocation"]),
@@ -75,7 +84,7 @@ internal static class FlagWarnings
                 if (!known.Contains(name, FlagNames.Comparer)
                     && Array.Find(known, one => FlagNames.IsWithin(name, one, typos: 2)) is { } meant)
                 {
-                    yield return $"The field '{name}' has no effect. Write '{meant}'.";
+                    yield return (name, meant, parent.Field(meant) is null);
                 }
             }
         }

@@ -43,7 +43,7 @@ internal sealed record Refusal(string What, string? Right = null) : Verdict
     /// <param name="keyspace">A name or a pattern.</param>
     public static Refusal ToRead(string keyspace)
     {
-        var shown = Names.Shown(keyspace);
+        var shown = Names.Shown(keyspace)!;
         return new($"read keyspace '{shown}'", keyspace == AccessRows.Keyspace.Value ? "--access" : $"--read {Shell.Word(shown)}");
     }
 

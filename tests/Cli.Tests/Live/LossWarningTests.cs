@@ -20,11 +20,11 @@ public sealed class LossWarningTests(LiveNode node)
         var advice = (await node.QsAsync("flag", "delete", keyspace, "it's")).Errors.Split("run: ")[1].Trim();
         await node.QsAsync("put", keyspace, "it's-killed", "off");
         var preview = await node.ShellAsync(advice, TestContext.Current.CancellationToken);
-        Assert.Contains("it's-killed", preview.Output, StringComparison.Ordinal);
-        Assert.Equal("off", (await node.QsAsync("get", keyspace, "it's-killed")).Output.Trim());
+        Assert.Equal("put\tit's\n", preview.Output);
 
         await node.ShellAsync($"{advice} --yes", TestContext.Current.CancellationToken);
         Assert.Equal("on", (await node.QsAsync("get", keyspace, "it's")).Output.Trim());
+        Assert.Equal("off", (await node.QsAsync("get", keyspace, "it's-killed")).Output.Trim());
     }
 
     private async Task<QsRun> QsAsync(string line)

@@ -183,13 +183,14 @@ public abstract class WordingTests(LiveNode node, bool isOutputSeen) : KeyspaceS
         await ExpectOutputAsync("hub correct-time", 0, "The hub's time needs no correction.", "the hub's time is right");
         await RunAsync("backup ~/backup", 0);
         await ExpectOutputAsync(
-            "restore ~/backup ~/first", 0,
+            "restore ~/backup ~/first --accept-loss", 0,
             "This hub replaces the original hub, which stops accepting writes when it learns of the restore. For a test, use --copy.\n"
                 + "Prepared the restore of revision * (*). To finish it, start a hub node with this data directory.",
             "This hub replaces the one that was backed up: that one takes no writes once it hears of the restore. "
                 + "For a test, use --copy.\nprepared revision * (*). Start the hub node that has this data directory.");
         await ExpectOutputAsync(
-            "restore ~/backup ~/second", 0, "The restore includes principal ada, with keys *", "brings back principal ada, with keys *");
+            "restore ~/backup ~/second --accept-loss", 0,
+            "The restore includes principal ada, with keys *", "brings back principal ada, with keys *");
     }
 
     private LiveNode Target { get => field ?? Node; set; }

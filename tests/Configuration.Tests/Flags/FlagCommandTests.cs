@@ -21,13 +21,11 @@ public sealed class FlagCommandTests(Node node)
     public async Task Switching_off_finds_another_case_and_names_near_flags_for_an_unknown_name()
     {
         await node.PutAsync("names", ("checkout", "on"), ("search", "on"), ("Twice", "on"), ("twice", "on"), ("prod/checkout", "on"));
-        Assert.Matches("^changed checkout.*\n.*'prod/checkout' is still on", await QsAsync("off names Checkout"));
+        Assert.Matches("^changed checkout.*\n.*'prod/checkout' is still on", await QsAsync("off names Checkout", exitCode: 1));
         Assert.Null(await node.Keyspace("names").GetAsync("Checkout", cancellation: Stop));
         Assert.Equal("off\n", await QsAsync("eval names CHECKOUT"));
-        var said = await QsAsync("off names serach");
-        Assert.Contains("THERE WAS NO FLAG 'serach'", said);
-        Assert.Contains("Did you mean 'search'?", said);
-        Assert.Contains("'twice' differs from 'Twice' only in case", await QsAsync("off names Twice"));
+        Assert.Contains("Did you mean 'search'?", await QsAsync("off names serach", exitCode: 3));
+        Assert.Contains("'twice' is still on", await QsAsync("off names Twice", exitCode: 1));
 
         // It would be created on for all others.
         Assert.Contains("Did you mean 'checkout' or", await QsAsync("target names chekout --user eve --exclude", exitCode: 3));
@@ -57,11 +55,12 @@ public sealed class FlagCommandTests(Node node)
         await QsAsync("variant effects pay yes --value true --default");
         await QsAsync("off effects pay");
         Assert.Contains("\"value\":false", await QsAsync("eval effects pay --user ada --json"));
-        Assert.Contains("ask OpenFeature for true or false", await QsAsync("variant effects live green --value green --user bob"));
+        Assert.Contains("ask OpenFeature for true or false", await QsAsync("variant effects live green --value green", exitCode: 2));
+        await QsAsync("variant effects live green --value green --user bob --exact");
         Assert.Contains("--when-off", await QsAsync("off effects live"));
         await QsAsync("variant effects live grey --value grey --when-off");
         Assert.Equal("off\tgrey\t\"grey\"\n", await QsAsync("eval effects live --user bob"));
-        Assert.Contains("counts as one user", await QsAsync("target effects live --user ada,bob"));
+        Assert.Contains("counts as one user", await QsAsync("target effects live --user ada,bob --exact"));
 
         await node.QsAsync("guard", "set", "effects", "--valid-json", "--yes");
         Assert.Contains("--override-guard", await QsAsync("off effects word", exitCode: 7));

@@ -19,7 +19,7 @@ public sealed class FlagWithSegmentsTests(Node node)
     [Theory]
     [InlineData("delete KS segments/paying", InUse)]
     [InlineData("delete KS --prefix segments/", InUse)]
-    [InlineData("delete KS --prefix s --yes", InUse)]
+    [InlineData("delete KS --prefix s --open-prefix --yes", InUse)]
     [InlineData("flag delete KS segments/paying", InUse)]
     [InlineData("undo KS segments/ --to START", InUse)]
     [InlineData("undo KS segments/paying --to START --yes", InUse)]

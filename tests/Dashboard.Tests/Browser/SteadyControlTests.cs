@@ -178,7 +178,13 @@ public sealed class SteadyControlTests(Browser browser, SharedCluster own) : ICl
         await QsAsync($"flag segment {keyspace} testers --where targetingKey=ada");
         if (segment is not null)
         {
-            await QsAsync($"flag target {keyspace} sale --segment {segment}");
+            await QsAsync($"flag segment {keyspace} {segment} --where targetingKey=ada");
+            await QsAsync($"flag target {keyspace} sale --segment {segment} --exact");
+        }
+
+        if (segment == "missing")
+        {
+            await QsAsync($"flag delete {keyspace} segments/missing --force");
         }
 
         await QsAsync($"rollout set {keyspace} --ring eu --ring us --quiet 0 --bake 1h --timed");
