@@ -92,6 +92,8 @@ public static class QuicksilverProcess
                 settings = DevelopmentPorts.Choose(layout).ToSettings();
             }
 
+            ServiceUser.BecomeIfOwnerOf(settings.Nodes[0].DataDirectory);
+
             void Log(ILoggingBuilder logging, NodeSettings node)
             {
                 LogSettings.Configure(logging, configuration, ending.Token);

@@ -64,11 +64,27 @@ internal static class ServiceUser
             && (entry.User == service.User || (isShared && entry.Group == service.Group));
     }
 
+    /// <summary>
+    /// A node that root has started on the service's data goes on as the service, because RocksDB opens its files by itself. The node
+    /// then leaves no file that the service cannot use.
+    /// </summary>
+    public static void BecomeIfOwnerOf(string dataDirectory)
+    {
+        if (FindIdsFor(dataDirectory) is { } service && !UserCalls.Become(service.User, service.Group))
+        {
+            throw new IOException($"Cannot run as {Name}, who owns '{dataDirectory}': {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
+    /// <summary>Null unless the process is root, and the path leads through a folder of the service.</summary>
+    private static (uint User, uint Group)? FindIdsFor(string path) =>
+        OperatingSystem.IsLinux() && UserCalls.GetUser() == 0 && Resolve(path).IsOfService ? FindIds() : null;
+
     /// <summary>Runs calls of the file system for one path, on this thread. A file that they open stays usable afterwards.</summary>
     /// <param name="calls">Must not load an assembly or start a thread: the service may be unable to read the program's folder.</param>
     public static T Use<T>(string path, Func<T> calls)
     {
-        if (t_isActing || !SystemdHost.IsLinuxRoot || !Resolve(path).IsOfService || FindIds() is not { } service)
+        if (t_isActing || FindIdsFor(path) is not { } service)
         {
             return calls();
         }

@@ -27,8 +27,23 @@ internal static class UserCalls
     [DllImport("libc", EntryPoint = "setfsgid")]
     public static extern uint SetFileGroup(uint group);
 
+    /// <summary>For all threads, and for good.</summary>
+    public static bool Become(uint user, uint group) => SetGroups(0, []) == 0 && SetGroup(group) == 0 && SetUser(user) == 0;
+
+    [DllImport("libc", EntryPoint = "geteuid")]
+    public static extern uint GetUser();
+
     [DllImport("libc", EntryPoint = "fchownat", SetLastError = true)]
     public static extern int ChangeOwner(int directory, byte[] path, uint user, uint group, int flags);
+
+    [DllImport("libc", EntryPoint = "setgroups", SetLastError = true)]
+    private static extern int SetGroups(nuint count, uint[] groups);
+
+    [DllImport("libc", EntryPoint = "setgid", SetLastError = true)]
+    private static extern int SetGroup(uint group);
+
+    [DllImport("libc", EntryPoint = "setuid", SetLastError = true)]
+    private static extern int SetUser(uint user);
 
     [DllImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static extern nint Call(nint number, nint count, uint[] groups);

@@ -56,6 +56,10 @@ public sealed class ServiceLinkTests
 
         diff <(sed 1d <<<"$before") <(ofRoot | sed 1d) || echo 'FAILED: the files of root have changed'
         expect '^root$' stat -c %U /srv/root
+
+        rm -r hub-0; exec 3< <(set -a; . /etc/quicksilver/hub-0.env; exec $node 2>&1)
+        grep -q 'is ready' <&3 || echo 'FAILED: root cannot start the node'; kill -9 $!
+        expect '^$' echo "$(find hub-0 ! -user quicksilver -printf '%p ')"
         echo finished
         """;
 
