@@ -31,7 +31,7 @@ internal static class Ambiguities
             : prefix.Contains(',') ? $"has a comma. For several prefixes, repeat {option}. For the character, write %2C."
             : null,
         "--host" when Uri.CheckHostName(text.StartsWith("*.", StringComparison.Ordinal) ? text[2..] : text) == UriHostNameType.Unknown =>
-            "is not a host name. Leave out the scheme and the port, and repeat --host for several names.",
+            "is not a host name. Leave out scheme and port, and repeat --host for several names.",
         _ => null,
     };
 }

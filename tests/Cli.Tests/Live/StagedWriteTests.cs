@@ -108,7 +108,7 @@ public sealed class StagedWriteTests(LiveNode node) : KeyspaceStory(node)
     {
         await PutAsync("", "f", "on");
         await StageAsync(quietSeconds: 0);
-        await QsAsync("flag variant KS.next f unbaked --value 1 --when-off");
+        await QsAsync("flag variant KS.next f unbaked --value 1 --when-off --exact");
         await Eventually.TrueAsync(async () => await KeysAsync(".ring1") != "f=on", "the change in the first ring", Stop);
         await QsAsync("flag percent KS.next New 5");
 

@@ -47,7 +47,7 @@ public sealed class WrittenInputTests(LiveNode node) : IDisposable
     [InlineData("access grant shop --read KS/eu/*", "/eu/")]
     [InlineData("access grant shop --write KS/eu/,us/", "repeat --write")]
     [InlineData("access grant shop --evaluate KS/eu*", "%2A")]
-    [InlineData("certificates node eu-0 --region eu --host a.example:443", "Leave out the scheme and the port")]
+    [InlineData("certificates node eu-0 --region eu --host a.example:443", "Leave out scheme and port")]
     [InlineData("undo KS a --to 04/01/2027", "2026-01-31T12:00:00Z")]
     [InlineData("scan KS --at 1.5", "2026-01-31T12:00:00Z")]
     [InlineData("get KS a --at 14:30", "2026-01-31T12:00:00Z")]

@@ -113,7 +113,7 @@ public sealed class CallerAttributeTests(Node node)
     {
         await node.PutAsync("orgs", ("inbox", "on"));
         await node.QsAsync("flag", "percent", "orgs", "inbox", "60", "--by", "org");
-        await node.QsAsync("flag", "variant", "orgs", "inbox", "a", "--range", "0-50", "--by", "org");
+        await node.QsAsync("flag", "variant", "orgs", "inbox", "a", "--range", "0-50", "--by", "org", "--exact");
         await node.QsAsync("flag", "variant", "orgs", "inbox", "b", "--default");
         var attributes = new Dictionary<string, object?>();
         using var app = new App(node.Url, builder => builder.AddQuicksilverFeatureManagement("orgs", Wait).WithAttributes(_ => attributes));
@@ -176,7 +176,7 @@ public sealed class CallerAttributeTests(Node node)
     {
         await node.PutAsync(keyspace, ("reports", "on"));
         await node.QsAsync("flag", "segment", keyspace, "chosen", "--where", constraint);
-        await node.QsAsync("flag", "target", keyspace, "reports", "--segment", "chosen");
+        await node.QsAsync("flag", "target", keyspace, "reports", "--segment", "chosen", "--exact");
     }
 
     private sealed class Tenant

@@ -114,7 +114,7 @@ public sealed class FlagWithSegmentsTests(Node node)
     {
         await PrepareAsync();
         await QsAsync("flag segment KS-2 paying --where plan=team");
-        await QsAsync("flag target KS-2 other --segment paying");
+        await QsAsync("flag target KS-2 other --segment paying --exact");
         var target = node.Keyspace($"{_keyspace}-2");
 
         Assert.Matches(
@@ -144,7 +144,7 @@ public sealed class FlagWithSegmentsTests(Node node)
         Assert.EndsWith("No flag uses these segments: segments/paying\n", await QsAsync("flag list KS-2"), StringComparison.Ordinal);
         await QsAsync("export KS-2 DIR.segments --prefix segments/");
         Assert.Contains("also changes who has the flag 'reports'", await QsAsync("import KS DIR.segments"), StringComparison.Ordinal);
-        Assert.Contains("add --or-missing", await QsAsync("flag segment KS paying --where plan!=trial"), StringComparison.Ordinal);
+        Assert.Contains("add --or-missing", await QsAsync("flag segment KS paying --where plan!=trial", 2), StringComparison.Ordinal);
     }
 
     private async Task PrepareAsync()

@@ -62,7 +62,7 @@ public sealed class SegmentTests(Node node) : IDisposable
     {
         await node.PutAsync("visitors", ("vat", "on"));
         await QsAsync("flag segment visitors mobile --where os_not_in_windows");
-        await QsAsync("flag target visitors vat --segment mobile");
+        await QsAsync("flag target visitors vat --segment mobile --exact");
         using var app = new App(node.Url, builder =>
         {
             var flags = builder.AddQuicksilverFeatureManagement("visitors", options => options.StartTimeout = Eventually.Deadline);
@@ -178,7 +178,7 @@ public sealed class SegmentTests(Node node) : IDisposable
         var keyspace = $"plain-{name}";
         await node.PutAsync(keyspace, ("pay", "on"));
         await QsAsync($"flag segment {keyspace} one --where {constraints}");
-        await QsAsync($"flag target {keyspace} pay --segment one {how}");
+        await QsAsync($"flag target {keyspace} pay --segment one {how} --exact");
         using var app = new App(node.Url, builder => builder
             .AddQuicksilverFeatureManagement(keyspace, options => options.StartTimeout = Eventually.Deadline).WithTargeting<Ada>());
         var flags = app.Get<IFeatureManager>();
@@ -226,7 +226,7 @@ public sealed class SegmentTests(Node node) : IDisposable
 
         await node.Keyspace("ringed.next").PutAsync("segments/one", """{"enabled":false,"constraints":[]}""", cancellation: Stop);
         Assert.Contains("The segment of key 'segments/one'", await QsAsync("rollout wait ringed", 4).WaitAsync(Eventually.Deadline, Stop), StringComparison.Ordinal);
-        Assert.Contains("has not passed all rings", await QsAsync("flag target ringed pay --segment one --now", 2), StringComparison.Ordinal);
+        Assert.Contains("has not passed all rings", await QsAsync("flag target ringed pay --segment one --now --exact", 2), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -234,7 +234,7 @@ public sealed class SegmentTests(Node node) : IDisposable
     {
         await node.PutAsync("unaware", ("pay", "on"));
         await QsAsync("flag segment unaware one --where plan=pro");
-        await QsAsync("flag target unaware pay --segment one");
+        await QsAsync("flag target unaware pay --segment one --exact");
         using var app = Start("unaware");
         Assert.False(await app.Get<IFeatureManager>().IsEnabledAsync("pay") || await app.Get<IFeatureManager>().IsEnabledAsync("pay"));
         Assert.Single(app.Log.Split('\n'), line => line.Contains("Call WithAttributes", StringComparison.Ordinal));

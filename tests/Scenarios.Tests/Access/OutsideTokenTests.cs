@@ -85,7 +85,9 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         }
 
         await cluster.QsAsync("put quicksilver.access trust/a idp", ExitCodes.Error);
-        Assert.Contains("'email' can change", await cluster.QsAsync("access trust mail --issuer idp --claim email=a@example.com"));
+        const string TrustMail = "access trust mail --issuer idp --claim email=a@example.com";
+        Assert.Contains("'email' can change", await cluster.QsAsync(TrustMail, ExitCodes.Usage));
+        await cluster.QsAsync($"{TrustMail} --allow-changeable");
         await cluster.QsAsync("access issuer add down https://127.0.0.1:1 --audience quicksilver");
         await cluster.QsAsync("access trust mail --issuer down --claim sub=a");
         var good = Issuer.Sign("a", "'email':'a@example.com','pad':'" + new string('x', 11_000) + "'");

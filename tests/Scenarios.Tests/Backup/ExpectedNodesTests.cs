@@ -95,7 +95,7 @@ public sealed class ExpectedNodesTests(LimitedCluster limited) : IClassFixture<L
         var overview = await Eventually.AnswerAsync(() => reader.LookAsync(Stop), "the overview", Stop);
         Assert.Contains(overview.Problems, problem => problem is { Level: HealthLevel.Attention, Node.Value: "eu-0" });
 
-        await AsPrincipalAsync("root", "eu", "node", "retire", "eu-1");
+        await AsPrincipalAsync("root", "eu", "node", "retire", "eu-1", "--keep-certificate");
         await MissesAsync("hub", "eu-0");
         await RecordedAsync(isRetired: true);
     }

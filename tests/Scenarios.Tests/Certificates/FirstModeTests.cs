@@ -70,15 +70,17 @@ public sealed class FirstModeTests : IAsyncDisposable
     public async Task No_deletion_ends_the_limits()
     {
         await StartAsync(isSecured: true);
-        string[] deletions =
+        (string Command, string Advice)[] deletions =
         [
-            "delete quicksilver.access certificates", "delete quicksilver.access --prefix cert --yes",
-            "undo quicksilver.access certificates --to 1 --yes", "keyspace delete quicksilver.access --yes",
+            ("delete quicksilver.access certificates", "run: qs access certificates all"),
+            ("undo quicksilver.access certificates --to 1 --yes", "run: qs access certificates all"),
+            ("delete quicksilver.access --prefix cert --yes", "use qs access remove"),
+            ("keyspace delete quicksilver.access --yes", "use qs access remove"),
         ];
-        foreach (var deletion in deletions)
+        foreach (var (deletion, advice) in deletions)
         {
             var run = await QsAsync(deletion);
-            Assert.True(run.Errors.Contains("run: qs access certificates all", StringComparison.Ordinal), $"{deletion}: {run.Errors}");
+            Assert.True(run.Errors.Contains(advice, StringComparison.Ordinal), $"{deletion}: {run.Errors}");
             Assert.NotEqual(ExitCodes.Ok, run.ExitCode);
         }
 

@@ -35,11 +35,15 @@ public sealed class HiddenRightsTests(LimitedCluster limited) : IClassFixture<Li
     [Fact]
     public async Task A_cluster_without_access_rights_hides_nothing()
     {
-        await using var cluster = await LiveCluster.StartAsync(TestContext.Current.CancellationToken, change: settings =>
-            settings with { Certificate = CertificateFiles.Of(limited.CertificateOf(settings.NodeId.Value)) });
-        var deletion = await cluster.QsAsync(
-            "hub", "keyspace", "delete", AccessRows.Keyspace.Value, "--yes", "--certificate", limited.CertificateOf("admin"));
-        Assert.True(deletion.ExitCode == ExitCodes.Ok, deletion.Errors);
+        // Only a hub that was formed without certificates has no keyspace of access rights.
+        var stop = TestContext.Current.CancellationToken;
+        await using var cluster = LiveCluster.Create(hubs: 1, proxied: false, settings => settings);
+        await cluster.StartAsync("hub", stop);
+        Assert.Equal(ExitCodes.Ok, (await cluster.QsAsync("hub", "keyspace", "create", "flags")).ExitCode);
+        await cluster.StopAsync("hub");
+        cluster.Change("hub", settings => settings with { Certificate = CertificateFiles.Of(limited.CertificateOf("hub")) });
+        await cluster.StartAsync("hub", stop);
+
         var run = await cluster.QsAsync("hub", "access", "certificates", "--certificate", limited.CertificateOf("operator"));
         Assert.Equal((ExitCodes.Ok, "all\n"), (run.ExitCode, run.Output));
     }

@@ -13,7 +13,7 @@ public sealed class HubTokenTests(LimitedCluster limited) : IClassFixture<Limite
     [Fact]
     public async Task No_earlier_state_of_its_rows_lets_a_token_admit_another_machine_or_a_removed_one()
     {
-        await _hub.Rows.CommitAsync([], [Mutation.DeletePrefix(JoinRows.InvitationPrefix)], cancellation: Stop);
+        await DeleteRowsAsync(JoinRows.InvitationPrefix);
         var token = await InviteAsync();
         var unused = await ScanAsync();
 
@@ -32,7 +32,7 @@ public sealed class HubTokenTests(LimitedCluster limited) : IClassFixture<Limite
         await RefuseInAllStatesAsync(1, "127.226.0.1");
         await _hub.RecordAsync(1, source, "hub", "hub", "127.226.0.1");
         await RefuseInAllStatesAsync(1, "127.226.0.1");
-        await _hub.Rows.CommitAsync([], [Mutation.DeletePrefix(JoinRows.MachinePrefix)], cancellation: Stop);
+        await DeleteRowsAsync(JoinRows.MachinePrefix);
         await RefuseInAllStatesAsync(1, "127.226.0.1");
 
         async Task RefuseInAllStatesAsync(int machine, string address)
@@ -84,7 +84,15 @@ public sealed class HubTokenTests(LimitedCluster limited) : IClassFixture<Limite
     private async Task RemoveWithoutRevocationAsync(string name)
     {
         await limited.QsAsync("hub", "remove", name);
-        await _hub.Rows.CommitAsync([], [Mutation.DeletePrefix(RevocationRows.Prefix)], cancellation: Stop);
+        await DeleteRowsAsync(RevocationRows.Prefix);
+    }
+
+    private async Task DeleteRowsAsync(string prefix)
+    {
+        foreach (var (key, _) in await JoinLedger.ScanAsync(_hub.Rows, prefix, Stop))
+        {
+            await _hub.Rows.DeleteAsync(key, cancellation: Stop);
+        }
     }
 
     private async Task<JoinToken> InviteAsync() => JoinToken.Parse(await limited.QsAsync("invite", "--hub"));

@@ -290,43 +290,14 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
     }
 
     [Fact]
-    public async Task The_regions_get_their_rights_in_the_revision_that_first_sets_a_mode()
+    public async Task The_regions_get_their_rights_in_the_revision_that_ends_the_mode_all()
     {
         await using var admin = limited.Connect("admin", "hub");
         var history = admin.Keyspace(AccessRows.Keyspace.Value).History;
-        async Task<Revision> CreationAsync(string key) => (await history.ListAsync(key, Stop).LastAsync(Stop)).Revision;
+        var granted = (await history.ListAsync("principal/region.eu", Stop).LastAsync(Stop)).Revision;
 
-        var first = await CreationAsync(CertificateRow.Key);
-        Assert.Equal(first, await CreationAsync("principal/region"));
-        Assert.Equal(first, await CreationAsync("principal/region.eu"));
-    }
-
-    [Theory]
-    [InlineData("all")]
-    [InlineData("log")]
-    public async Task The_status_tells_a_person_if_all_certificates_have_all_rights(string mode)
-    {
-        async Task<string> MessagesAsync(string certificate, bool isTerminal = true)
-        {
-            await using var errors = new StringWriter();
-            string[] args = ["status", "--gateway", limited.Cluster.Gateway("hub"), "--certificate", limited.CertificateOf(certificate), "--timeout", "60"];
-            await Eventually.TrueAsync(
-                async () => await QsCommand.RunAsync(args, new Surroundings(Stream.Null, errors) { ErrorsAreSeen = isTerminal }) == 0, "a healthy status", Stop);
-            return errors.ToString();
-        }
-
-        Assert.DoesNotContain("all rights", await MessagesAsync("admin") + await MessagesAsync("operator"), StringComparison.Ordinal);
-        await limited.QsAsync("access", "certificates", mode);
-        try
-        {
-            Assert.Contains("every certificate has all rights", await MessagesAsync("admin"), StringComparison.Ordinal);
-            Assert.DoesNotContain("all rights", await MessagesAsync("admin", isTerminal: false), StringComparison.Ordinal);
-        }
-        finally
-        {
-            await limited.QsAsync("access", "certificates", "limited");
-            await limited.Cluster.LevelAsync("us", Stop);
-        }
+        Assert.Contains(await history.ListAsync(CertificateRow.Key, Stop).ToListAsync(Stop), version => version.Revision == granted);
+        Assert.Contains(await history.ListAsync("principal/region", Stop).ToListAsync(Stop), version => version.Revision == granted);
     }
 
     private static Task<QuicksilverException> FailAsync(Func<Task> call) => Assert.ThrowsAsync<QuicksilverException>(call);

@@ -34,7 +34,7 @@ public sealed class DataSetRightsTests(LimitedCluster limited) : IClassFixture<L
     [Fact]
     public async Task The_rights_to_a_prefix_are_enough_to_replace_it_and_show_only_its_size()
     {
-        await using var client = await ConnectAsync("part", "--read", "part/k", "--write", "part/k");
+        await using var client = await ConnectAsync("part", "--read", "part/k", "--write", "part/k", "--open-prefix");
         await limited.QsAsync("put", "part", "secret", "value");
         var keys = client.Keyspace("part");
         await keys.ReplaceAsync(ReplaceTests.Rows(1_000), new() { Prefix = "k" }, Stop);

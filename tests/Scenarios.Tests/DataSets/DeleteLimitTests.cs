@@ -51,7 +51,7 @@ public sealed class DeleteLimitTests(DeleteLimitTests.Callers callers) : IClassF
     [Fact]
     public async Task Deletions_that_the_rights_cover_only_in_part_are_not_split()
     {
-        await using var admin = await CreateAsync("partial", "--read partial --write partial/k");
+        await using var admin = await CreateAsync("partial", "--read partial --write partial/k --open-prefix");
         await admin.Keyspace("partial").ReplaceAsync(ReplaceTests.Rows(700).Append(new("z", "v")), cancellation: Stop);
         await File.WriteAllTextAsync(_rounds.PathOf("partial.csv"), "key,value\nk0,v\nknew,v\n", Stop);
 
