@@ -112,7 +112,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
         Assert.Equal(200, (await cluster.GetAsync((await File.ReadAllTextAsync(_tokens["removed"], Stop)).Trim(), "/status")).Status);
         await cluster.QsAsync("access set removed --evaluate none");
         _beforeChange = cluster.Live["hub"].Status.Position.Revision;
-        await cluster.QsAsync("put flags checkout true");
+        await cluster.QsAsync("put flags checkout off");
     }
 
     /// <param name="rights">Null for the administrator's certificate, at the hub.</param>

@@ -55,7 +55,7 @@ public sealed class DeleteLimitTests(DeleteLimitTests.Callers callers) : IClassF
         await admin.Keyspace("partial").ReplaceAsync(ReplaceTests.Rows(700).Append(new("z", "v")), cancellation: Stop);
         await File.WriteAllTextAsync(_rounds.PathOf("partial.csv"), "key,value\nk0,v\nknew,v\n", Stop);
 
-        var run = await _rounds.QsAsync("partial", $"import partial {_rounds.PathOf("partial.csv")} --delete-missing --yes");
+        var run = await _rounds.QsAsync("partial", $"import partial {_rounds.PathOf("partial.csv")} --delete-missing --max-delete 100% --yes");
         Assert.Equal(702, (await ReplaceTests.StoredAsync(admin.Keyspace("partial"))).Count);
         Assert.Contains("No key was deleted", run.Errors, StringComparison.Ordinal);
     }

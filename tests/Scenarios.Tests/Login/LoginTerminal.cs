@@ -38,7 +38,7 @@ internal sealed class LoginTerminal(IssuerCluster cluster)
         var around = new Surroundings(output, errors) { LoginPath = Path, Interrupted = interrupt.Token };
         around = Keyboard is null ? around : around with { InputIsTyped = true, Input = () => Keyboard };
         var running = Task.Run(() => QsCommand.RunAsync(args, around), Stop);
-        if (person is not null && await Task.WhenAny(running, errors.Address.Task) != running)
+        if (person is not null && await Task.WhenAny(running, errors.Address.Task).WaitAsync(Eventually.Deadline, Stop) != running)
         {
             await person(await errors.Address.Task, interrupt);
         }
@@ -63,7 +63,7 @@ internal sealed class LoginTerminal(IssuerCluster cluster)
 
         public override Task WriteLineAsync(string? value)
         {
-            _ = value!.Split('\n') is [_, ['h', ..] address] && Address.TrySetResult(new(address));
+            _ = value!.StartsWith("http", StringComparison.Ordinal) && Address.TrySetResult(new(value));
             return base.WriteLineAsync(value);
         }
     }

@@ -80,7 +80,7 @@ public sealed class FlagAccessTests : IDisposable
         await AdminAsync("flag target flags shop/pay --user hidden-user");
         await AdminAsync("""put flags shop/broken {"enabled":"hidden-value"}""");
         await AdminAsync("put flags internal on");
-        using var credentials = Credentials.Parse(await AdminAsync("access add web --evaluate */shop/ --evaluate flags/shop/p --evaluate quicksilver.access"));
+        using var credentials = Credentials.Parse(await AdminAsync("access add web --evaluate */shop/ --evaluate flags/shop/p --evaluate quicksilver.access --open-prefix"));
         var secret = (await AdminAsync("access secret add web")).Trim();
         var web = ("Authorization", $"Bearer {secret}");
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = new() { RemoteCertificateValidationCallback = (_, _, _, _) => true } });
