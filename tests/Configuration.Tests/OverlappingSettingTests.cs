@@ -16,9 +16,9 @@ public sealed class OverlappingSettingTests(Node node) : IClassFixture<Node>
     [InlineData("host")]
     [InlineData("classic")]
     [InlineData("plain")]
-    public async Task Array_hides_the_items_and_fields_of_an_earlier_source(string kind)
+    public async Task Array_hides_the_items_of_an_earlier_source(string kind)
     {
-        await node.PutAsync(kind, ("Admins.json", """[{"Name":"bob"}]"""));
+        await node.PutAsync(kind, ("Admins.json", """[{"Name":"bob","Role":null}]"""));
         using var files = new TempDirectory();
         await System.IO.File.WriteAllTextAsync(files.Sub("settings.json"), File, TestContext.Current.CancellationToken);
         void AddFile(IConfigurationBuilder builder) =>
@@ -37,6 +37,23 @@ public sealed class OverlappingSettingTests(Node node) : IClassFixture<Node>
         var settings = owner as IConfiguration ?? (IConfiguration)((IHost)owner!).Services.GetService(typeof(IConfiguration))!;
         Assert.Equal([new Admin { Name = "bob" }], settings.GetSection("Admins").Get<Admin[]>()!);
         Assert.Equal(("Tea", null, null), (settings["Title"], settings["Admins:1:Name"], settings["Admins:0:Role"]));
+    }
+
+    [Theory]
+    [InlineData("flat", """[{"Host":"b","Tls":{"Verify":true}}]""", "Up:0:Port")]
+    [InlineData("nested", """[{"Host":"b","Port":1,"Tls":{"Name":"b"}}]""", "Up:0:Tls:Verify")]
+    public async Task Item_that_would_get_null_for_a_setting_of_an_earlier_source_is_rejected(string keyspace, string items, string path)
+    {
+        await node.PutAsync(keyspace, ("Up.json", """[{"Host":"a","Port":443},{"Host":"second"}]"""));
+        using var app = new App(node.Url, builder =>
+        {
+            builder.Configuration.AddInMemoryCollection([new("Up:0:Host", "local"), new("Up:0:Port", "5001"), new("Up:0:Tls:Verify", "false")]);
+            builder.AddQuicksilverConfiguration(keyspace, Patient);
+        });
+
+        await node.PutAsync(keyspace, ("Up.json", items));
+        await app.IsAsync(HealthStatus.Degraded, $"leaves out '{path}'");
+        Assert.Equal("a", app.Settings["Up:0:Host"]);
     }
 
     [Fact]

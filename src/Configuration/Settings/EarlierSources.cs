@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
 /// <summary>
 /// The sources before a keyspace. A provider can hide a setting only by answering null, and the binder takes null for a value. So
-/// an array must hide only what these sources have, or its items would lose the defaults of their class. Safe for concurrent use.
+/// an item of an array cannot leave out a setting that these sources give it. Safe for concurrent use.
 /// </summary>
 internal sealed class EarlierSources(IConfigurationBuilder builder, IConfigurationSource own) : IDisposable
 {
@@ -18,8 +19,24 @@ internal sealed class EarlierSources(IConfigurationBuilder builder, IConfigurati
     /// <summary>The configuration that has the keyspace; null as long as it is not known.</summary>
     public IConfigurationRoot? Root { get; set; } = builder as IConfigurationRoot;
 
-    public bool Have(string path, SettingsProvider asker) => (Root?.Providers.TakeWhile(provider => provider != asker) ?? _copies.Value)
-        .Any(provider => provider is SettingsProvider ours ? ours.Map.TryGet(path, out _, out _) : provider.TryGet(path, out _));
+    private IConfigurationSource Own => own;
+
+    /// <summary>While a configuration builds its providers again, it still lists the former provider of this source.</summary>
+    private IEnumerable<IConfigurationProvider> Providers =>
+        Root?.Providers.TakeWhile(provider => (provider as SettingsProvider)?.Earlier.Own != own) ?? _copies.Value;
+
+    public bool Have(string path) =>
+        Providers.Any(provider => provider is SettingsProvider ours ? ours.Map.TryGet(path, out _, out _) : provider.TryGet(path, out _));
+
+    /// <summary>One fault for each setting that these sources give to an item of an array, and that the map's own item lacks.</summary>
+    public IEnumerable<ReaderFault> FindLeftOut(SettingsMap map) =>
+        from array in map.Arrays
+        where map.GetChildKeys([], array).Any(item => map.HasChildren($"{array}:{item}"))
+        from path in FindLeftOut(map, array)
+        select new ReaderFault(
+            $"setting {path}",
+            $"The array '{array}' leaves out '{path}', which an earlier source such as appsettings.json sets, and .NET cannot hide. "
+                + "Set it in the keyspace too, or remove the array from that source.");
 
     public void Dispose()
     {
@@ -28,6 +45,18 @@ internal sealed class EarlierSources(IConfigurationBuilder builder, IConfigurati
         {
             provider.Dispose();
         }
+    }
+
+    private IEnumerable<string> FindLeftOut(SettingsMap map, string section)
+    {
+        var names = Providers.SelectMany(provider =>
+            provider is SettingsProvider ours ? ours.Map.GetChildKeys([], section) : provider.GetChildKeys([], section));
+        var isObject = !map.Arrays.Contains(section);
+        return names.Distinct(StringComparer.OrdinalIgnoreCase).Select(name => $"{section}:{name}").SelectMany(path =>
+            map.Arrays.Contains(path) ? []
+            : map.HasChildren(path) ? FindLeftOut(map, path)
+            : isObject && !map.TryGet(path, out _, out _) && Have(path) ? [path]
+            : []);
     }
 
     private static IConfigurationProvider Load(IConfigurationProvider provider)

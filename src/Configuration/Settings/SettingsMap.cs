@@ -130,10 +130,12 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     public ReaderFault[] Conflicts { get; private init; } = [];
 
     /// <summary>The sections that are JSON arrays.</summary>
-    private HashSet<string> Arrays { get; init; } = [];
+    public HashSet<string> Arrays { get; private init; } = [];
 
     /// <summary>True for an array, and for all that is below it.</summary>
     public bool IsInArray(string? path) => IsInAny(Arrays, path);
+
+    public bool HasChildren(string section) => GetChildKeys([], section).Any();
 
     public bool TryGet(string path, out string? value, out Row? row)
     {

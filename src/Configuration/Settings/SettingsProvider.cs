@@ -77,6 +77,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         var ignored = new HashSet<string>();
         var faults = new List<ReaderFault>();
         var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
+        faults.AddRange(Earlier.FindLeftOut(next));
         faults.AddRange(_checks.Select(check => Check(check, next)).OfType<ReaderFault>());
         var (before, isChanged) = (_map, !next.HasSameValues(_map));
         faults.AddRange(faults.Count == 0 && isChanged ? [.. _plan.Validators.All.Select(options => Validate(options, next)).OfType<ReaderFault>()] : []);
@@ -276,7 +277,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     }
 
     /// <summary>.NET merges arrays by index, so an item that was removed from the keyspace would come back from appsettings.json.</summary>
-    private bool Hides(SettingsMap map, string key) => map.IsInArray(key) && Earlier.Have(key, this);
+    private bool Hides(SettingsMap map, string key) => map.IsInArray(key) && Earlier.Have(key);
 
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
