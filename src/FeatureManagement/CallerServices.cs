@@ -39,7 +39,7 @@ internal sealed class CallerServices(IServiceProvider root, IServiceScopeFactory
     public bool IsRoot(IServiceProvider services) => services == root;
 
     /// <summary>The manager for whoever resolves it from these services.</summary>
-    public object Bind(FeatureManager manager, IServiceProvider services)
+    public object Bind(SegmentedManager manager, IServiceProvider services)
     {
         // Only with Microsoft's container can a scope be told from the root.
         var request = _ofRequest();

@@ -10,6 +10,8 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
     /// <summary>The names come from flags and segments, so callers cannot make it grow.</summary>
     private readonly ConcurrentDictionary<(string, string), bool> _logged = new();
 
+    public IEnumerable<string> SegmentNames => newestFirst.SelectMany(source => source.Flags.Segments.Keys);
+
     private SourcePlan Plan => newestFirst[0].Plan;
 
     /// <param name="rule">The only rule that will see the groups; null if any flag may.</param>
@@ -57,6 +59,13 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
     {
         var caller = new CallerAttributes(user, null, Plan.Time) { Groups = groups };
         return [.. rule.Segments.Where(name => Find(name)?.HasWithoutAttributes(caller) ?? rule.ExcludedSegments.Contains(name))];
+    }
+
+    /// <summary>Those of the segments that have a caller whatever its attributes are.</summary>
+    public List<string> FindKnown(string? user, IEnumerable<string>? groups, IEnumerable<string> segments)
+    {
+        var caller = new CallerAttributes(user, null, Plan.Time) { Groups = groups };
+        return [.. segments.Where(name => Find(name)?.HasWithoutAttributes(caller) == true)];
     }
 
     /// <summary>Null if the segment is missing, or has no valid version.</summary>

@@ -27,7 +27,8 @@ internal sealed record FlagManager(FeatureManager Registered, FeatureManager InU
         sources.Learn(
             () => new(registered.FeatureFilters, lifetime == ServiceLifetime.Singleton, options.IgnoreMissingFeatureFilters),
             isOfLibrary || sources.IsProvided ? null : provider.GetType().Name);
-        var accessor = AttributeAccessor.Find(services, lifetime) as AttributeAccessor;
+        ITargetingContextAccessor? accessor = AttributeAccessor.Find(services, lifetime) as AttributeAccessor;
+        accessor ??= registered.TargetingContextAccessor is { } own ? new SegmentedManager.Accessor(own, sources) : null;
         if (!isOfLibrary && accessor is null)
         {
             return new(registered, registered);
@@ -39,7 +40,7 @@ internal sealed record FlagManager(FeatureManager Registered, FeatureManager InU
             SessionManagers = registered.SessionManagers,
             Cache = registered.Cache,
             Logger = registered.Logger,
-            TargetingContextAccessor = accessor ?? registered.TargetingContextAccessor,
+            TargetingContextAccessor = accessor,
             AssignerOptions = registered.AssignerOptions,
         });
     }

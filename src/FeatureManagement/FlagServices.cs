@@ -145,12 +145,12 @@ internal static class FlagServices
         {
             var created = create(provider);
             return created is FeatureManager && provider.GetRequiredService<FlagManager>() is var manager && manager.Registered == created
-                ? manager.InUse
+                ? new SegmentedManager(manager.InUse, provider.GetRequiredService<FlagSources>())
                 : created;
         }
 
         public object CreateBound(IServiceProvider provider) =>
-            provider.GetRequiredService<CallerServices>().Bind((FeatureManager)Create(provider), provider);
+            provider.GetRequiredService<CallerServices>().Bind((SegmentedManager)Create(provider), provider);
     }
 
     /// <summary>Lets the log and the health check show an invalid flag at the start, not only after the first evaluation.</summary>

@@ -120,6 +120,12 @@ internal sealed class FlagSources : IFlagSegments, IDisposable
     public ITargetingContext WithSegments(ITargetingContext context, AudienceRule rule) => context as ContextWithSegments
         ?? ContextOf(context.UserId, context.Groups, Groups.WithoutAttributes(context.UserId, context.Groups, rule));
 
+    /// <summary>A plain context with the segments that need no attributes; null if the context lacks none of them.</summary>
+    public TargetingContext? AddKnownSegments(ITargetingContext context, IEnumerable<string> segments) =>
+        context is not ContextWithSegments && Groups.FindKnown(context.UserId, context.Groups, segments) is [_, ..] known
+            ? new() { UserId = context.UserId, Groups = Visitors.GroupsOf(context.UserId, context.Groups, known) }
+            : null;
+
     private sealed class ContextWithSegments : TargetingContext;
 
     public void OnMissingUser(string name)

@@ -4,7 +4,7 @@ using Microsoft.FeatureManagement.FeatureFilters;
 namespace Quicksilver.FeatureManagement;
 
 /// <summary>The singleton manager, as a job or a grain has resolved it. It tells <see cref="CallerServices"/> who evaluates.</summary>
-internal sealed class ScopedFeatureManager(FeatureManager manager, CallerServices callers, ScopeLife? scope, IServiceProvider? request)
+internal sealed class ScopedFeatureManager(SegmentedManager manager, CallerServices callers, ScopeLife? scope, IServiceProvider? request)
     : IFeatureManager, IVariantFeatureManager
 {
     /// <summary>Null for a grain, whose scope serves many callers.</summary>

@@ -33,6 +33,9 @@ internal sealed class FlagRules
     /// <summary>The groups that are segments.</summary>
     public string[] Segments { get; private init; } = [];
 
+    /// <summary>Those of <see cref="Segments"/> whose members get a variant.</summary>
+    public string[] VariantSegments { get; private init; } = [];
+
     /// <summary>Null unless an attribute divides the callers among the variants.</summary>
     public VariantSplit? Split { get; private init; }
 
@@ -98,13 +101,17 @@ internal sealed class FlagRules
         }
 
         definition.EnabledFor = forLibrary;
+        var ofVariants = definition.Allocation?.Group.SelectMany(one => one.Groups) ?? [];
         var groups = filters.Select(filter => (filter.Settings as AudienceRule)?.ForUsers.Audience)
             .SelectMany(audience => (audience?.Groups?.Select(group => group.Name) ?? []).Concat(audience?.Exclusion?.Groups ?? []))
-            .Concat(definition.Allocation?.Group.SelectMany(one => one.Groups) ?? []);
+            .Concat(ofVariants);
         var drawnBy = filters.Select(filter => (filter.Settings as AudienceRule)?.By).Append(split?.Attribute)
             .OfType<string>().Except([CallerAttributes.User]);
         return groups.Where(Segment.IsName).Distinct().ToArray() is { Length: <= Segment.MaxOfFlag } segments
-            ? new(definition, filters, variantsNeedUser) { Segments = segments, Split = split, DrawnBy = [.. drawnBy] }
+            ? new(definition, filters, variantsNeedUser)
+            {
+                Segments = segments, VariantSegments = [.. segments.Intersect(ofVariants)], Split = split, DrawnBy = [.. drawnBy],
+            }
             : throw new InvalidFlagException($"it names more than {Segment.MaxOfFlag} segments");
     }
 

@@ -189,6 +189,22 @@ public sealed class SegmentTests(Node node) : IDisposable
     }
 
     [Fact]
+    public async Task Without_attributes_a_caller_gets_the_variant_of_a_segment_that_needs_none()
+    {
+        await node.PutAsync("painted", ("button", "on"));
+        await QsAsync("flag segment painted staff --where targetingKey=ada");
+        await QsAsync("flag variant painted button blue --value blue --default --exact");
+        await QsAsync("flag variant painted button green --value green --segment staff");
+        using var app = new App(node.Url, builder => builder
+            .AddQuicksilverFeatureManagement("painted", options => options.StartTimeout = Eventually.Deadline).WithTargeting<Ada>());
+        var flags = app.Get<IVariantFeatureManager>();
+
+        Assert.Equal("green", (await flags.GetVariantAsync("button", Stop)).Name);
+        Assert.Equal("green", (await flags.GetVariantAsync("button", new TargetingContext { UserId = "ada" }, Stop)).Name);
+        Assert.Equal("blue", (await flags.GetVariantAsync("button", new TargetingContext { UserId = "bob" }, Stop)).Name);
+    }
+
+    [Fact]
     public async Task A_flag_that_excludes_a_missing_segment_is_off_in_the_package_at_a_node_and_in_qs()
     {
         await node.PutAsync("lost", ("betting", "on"));
