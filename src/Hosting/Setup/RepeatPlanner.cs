@@ -146,9 +146,10 @@ internal sealed class RepeatPlanner(
     {
         if (standing.FindRejecter() is { } endpoint)
         {
+            var ifRemoved = machine.Name.IsOfHub ? $"If {Name} was removed from the hub: {_advice.JoinAgain} If it is still a member: " : "";
             return (
                 $"The node at {endpoint} rejects the certificate of this machine. Unless its clock or ca.pem is wrong, {Name} is revoked.",
-                $"{CertificateAdvice.AfterRevocation(machine.Certificate, layout.Files.Certificate)}.");
+                $"{ifRemoved}{CertificateAdvice.AfterRevocation(machine.Certificate, layout.Files.Certificate)}.");
         }
 
         if (machine.Hub is null)

@@ -124,7 +124,7 @@ public sealed class FlagAccessTests : IDisposable
         (await Ofrep.PostAsync(http, "flags", $"shop/pay?{stream.Split('&')[1]}")).AssertIs(400, "no parameter 'ticket'");
 
         // Streams have the limit of the principal, apart from its evaluations.
-        await AdminAsync("access set web --evaluate flags/shop/ --read flags/shop/broken --max-calls 1");
+        await AdminAsync("access set web --evaluate flags/shop/ --read flags/shop/broken --open-prefix --max-calls 1");
         using var events = new StreamReader(await http.GetStreamAsync(stream, Stop));
         Assert.NotNull(await Ofrep.NextEventAsync(events));
         (await Ofrep.SendAsync(http, HttpMethod.Get, stream)).AssertIs(429, "may send 1 requests");

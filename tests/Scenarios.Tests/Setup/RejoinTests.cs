@@ -18,8 +18,8 @@ public sealed class RejoinTests
         await third.KeepAsync(await first.InviteAsync("--hub"));
         await third.StopAsync();
         await first.QsAsync("hub remove hub-2 --force");
-        await third.RefuseAsync("join gone", "hub-2 is not a member");
-        await third.SetUpAsync(await first.FollowAsync(await third.RefuseAsync("init prod", "hub-2 is not a member")));
+        await third.RefuseAsync("join gone", "hub-2 is revoked.*qs invite --hub");
+        await third.SetUpAsync(await first.FollowAsync(await third.RefuseAsync("init prod", "If hub-2 was removed")));
         await third.CatchUpAsync(first);
 
         var advice = await third.ChangeAsync("init prod --address 127.215.0.4");

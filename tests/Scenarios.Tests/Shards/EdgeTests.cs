@@ -51,7 +51,7 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     /// <returns>The file of its credentials.</returns>
     private async Task<string> AddPrincipalAsync(string name, string read)
     {
-        var added = await sharded.QsAsync("hub", "access", "add", name, "--read", read);
+        var added = await sharded.QsAsync("hub", "access", "add", name, "--read", read, "--open-prefix");
         Assert.True(added.ExitCode == 0, added.Errors);
         await File.WriteAllTextAsync(sharded.PathOf($"{name}.key"), added.Output, Stop);
         await sharded.LevelAsync();
