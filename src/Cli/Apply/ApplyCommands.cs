@@ -49,10 +49,11 @@ internal static class ApplyCommands
             Description = "Only keys of this owner are deleted", DefaultValueFactory = _ => "default",
         };
         var note = new Option<string?>("--note") { Description = "Text for the metadata of each written key, such as the commit" };
+        var maxDelete = MaxDelete.CreateOption();
         var overrideGuard = ValueCommands.OverrideGuard();
         verb.Arguments.Add(keyspace);
         verb.Arguments.Add(path);
-        Array.ForEach<Option>([format, into, owner, note, overrideGuard], verb.Options.Add);
+        Array.ForEach<Option>([format, into, owner, note, maxDelete, overrideGuard], verb.Options.Add);
         var raw = Switch(verb, "--raw", "Keep the bytes of the files of a directory");
         var flags = Switch(verb, "--flags", "The values must be valid feature flags. The file NAME.json is the flag NAME");
         var keysOnly = Switch(verb, "--keys-only", "Print no values");
@@ -75,6 +76,7 @@ internal static class ApplyCommands
                 Prunes = parsed.GetValue(prune),
                 AllowsParts = parsed.GetValue(inParts),
                 OverridesGuard = parsed.GetValue(overrideGuard),
+                MaxDelete = MaxDelete.Parse(parsed.GetValue(maxDelete) ?? []),
                 IsKeysOnly = parsed.GetValue(keysOnly),
             });
         };

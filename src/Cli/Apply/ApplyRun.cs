@@ -1,5 +1,6 @@
 using Quicksilver.Api;
 using Quicksilver.Cli.Commands;
+using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -22,6 +23,8 @@ internal sealed record ApplyRequest(string Keyspace, string Path, InputOptions I
     public bool AllowsParts { get; init; }
 
     public bool OverridesGuard { get; init; }
+
+    public MaxDelete MaxDelete { get; init; }
 
     public bool IsKeysOnly { get; init; }
 
@@ -210,6 +213,11 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return new(
                 ExitCodes.ConditionFailed, "planChanged", [$"the plan is now {plan.Id}, not {id}: files, keys or options have changed."],
                 "Review the new plan.");
+        }
+
+        if (PlanGuards.CheckDeletions(plan, request.MaxDelete, request.OverridesGuard) is { } excess)
+        {
+            return new(ExitCodes.Guarded, "refused", [excess], $"If the input is complete, repeat the command with {MaxDelete.Option} 100%.");
         }
 
         if (await PlanGuards.CheckAsync(run, keyspace, plan, request.OverridesGuard) is [_, ..] violations)

@@ -229,9 +229,9 @@ internal sealed class DesiredKeys(InputOptions options)
         }
 
         // Without its conditions, a flag is on for everybody.
-        if (FlagWarnings.FindMisspeltFields(flag.Document!).FirstOrDefault(field => field.IsLacking) is ({ } written, var meant, _))
+        if (FlagWarnings.FindLostField(flag.Document!) is { } lost)
         {
-            Problems.Add($"{place()}: flag '{name}': The field '{written}' has no effect. Write '{meant}', or remove it.");
+            Problems.Add($"{place()}: flag '{name}': {lost}.");
             return;
         }
 

@@ -7,25 +7,30 @@ using Quicksilver.Policies;
 namespace Quicksilver.Cli.Apply;
 
 /// <summary>
-/// Checks a plan against the default limit on deletions, and against the guards that the caller may learn. The hub decides on guards,
+/// Checks a plan against its limit on deletions, and against the guards that the caller may learn. The hub decides on guards,
 /// but only for one transaction at a time, and only after the pull request is merged.
 /// </summary>
 internal static class PlanGuards
 {
+    /// <summary>A sentence that says which limit the deletions exceed; null if they exceed none.</summary>
+    public static string? CheckDeletions(ApplyPlan plan, MaxDelete limit, bool overrides)
+    {
+        var deletes = plan.Count(ApplyAction.Delete);
+        var after = plan.Unchanged + plan.Steps.Count(step => step.Value is not null);
+        var before = after + deletes - plan.Count(ApplyAction.Create);
+
+        // Input without keys has needed --allow-empty, which confirms its deletions.
+        var (name, isExceeded) = limit == default
+            ? ("the default limit", !overrides && after > 0 && DefaultDeleteLimit.IsExceeded(deletes, before, after))
+            : (MaxDelete.Option, deletes > limit.Keys || deletes * 100 > (decimal?)limit.Percent * before);
+        return isExceeded ? $"the input lacks {deletes} of {before} keys, which is more than {name} permits." : null;
+    }
+
     /// <summary>One sentence for each violation.</summary>
     public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan, bool overrides)
     {
         var violations = overrides ? [] : await CheckValuesAsync(run, keyspace, plan);
         var deletes = plan.Count(ApplyAction.Delete);
-
-        // Input without keys has needed --allow-empty, which confirms its deletions.
-        var after = plan.Unchanged + plan.Steps.Count(step => step.Value is not null);
-        var before = after + deletes - plan.Count(ApplyAction.Create);
-        if (!overrides && after > 0 && DefaultDeleteLimit.IsExceeded(deletes, before, after))
-        {
-            violations.Add($"the input lacks {deletes} of {before} keys, which is more than the default limit permits. Is it complete?");
-        }
-
         var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
         if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
         {

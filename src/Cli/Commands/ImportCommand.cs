@@ -25,12 +25,7 @@ internal static class ImportCommand
         {
             Description = "Also delete the keys that the file lacks; only shows the changes without --yes. A file that was exported with --prefix needs the same --prefix",
         };
-        var maxDelete = new Option<string[]>(MaxDelete.Option)
-        {
-            Description = "Delete nothing if the file lacks more keys: a number, or a share of the keys below the prefix such as 5%; "
-                + "repeat it for both. Default: 10 keys, or more if half of the keys stay and the list shrinks by at most 20%",
-            HelpName = "N|N%",
-        };
+        var maxDelete = MaxDelete.CreateOption();
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an interrupted import at the line or record that it printed", HelpName = "NUMBER" };
         var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, especially far from the hub" };

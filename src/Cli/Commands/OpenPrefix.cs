@@ -13,8 +13,8 @@ internal static class OpenPrefix
     };
 
     /// <summary>
-    /// Throws <see cref="ArgumentException"/> if a key continues the last word of the prefix, and either that key is in a folder of a
-    /// longer name, or another key shows that the word is a whole name. So <c>sku</c> passes for keys such as <c>sku17</c>.
+    /// Throws <see cref="ArgumentException"/> if a key continues the last word of the prefix, and that word may be a whole name: it
+    /// is a number, another key ends it there, or a separator ends the longer word. So <c>sku</c> passes for keys such as <c>sku17</c>.
     /// </summary>
     public static async Task ThrowIfAmbiguousAsync(Invocation run, IKeyspace keyspace, Key prefix)
     {
@@ -24,7 +24,7 @@ internal static class OpenPrefix
         }
 
         var scan = new ScanOptions { Prefix = prefix.Memory, PageSize = Limits.MaxScanRows };
-        var (longer, isName) = ((Key?)null, false);
+        var (longer, isName, separator) = ((Key?)null, char.IsAsciiDigit((char)prefix.Span[^1]), '/');
         try
         {
             await foreach (var row in keyspace.ScanKeysAsync(scan, run.Cancellation).Take(Limits.MaxPrefixRows))
@@ -32,20 +32,22 @@ internal static class OpenPrefix
                 var rest = row.Key.Memory[prefix.Span.Length..];
                 var isLonger = !rest.IsEmpty && PrefixNeighbours.IsOfWord(rest.Span[0]);
                 longer ??= isLonger ? row.Key : (Key?)null;
-                isName |= !isLonger || rest.Span.Contains((byte)'/');
+                var end = Array.FindIndex(rest.ToArray(), letter => !PrefixNeighbours.IsOfWord(letter));
+                separator = end < 0 ? separator : (char)rest.Span[end];
+                isName |= !isLonger || end >= 0;
                 if (isName && longer is not null)
                 {
-                    throw Refusal(prefix, $"also includes '{longer}', which has a longer name");
+                    throw Refusal(prefix, $"also includes '{longer}', which has a longer name", separator);
                 }
             }
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
         {
-            throw Refusal(prefix, "may include longer names, and you may not read the keys to check that");
+            throw Refusal(prefix, "may include longer names, and you may not read the keys to check that", '/');
         }
     }
 
-    private static ArgumentException Refusal(Key prefix, string problem) => new(
+    private static ArgumentException Refusal(Key prefix, string problem, char separator) => new(
         $"The prefix '{prefix}' {problem}. Nothing was deleted. If longer names are meant too, add --open-prefix. "
-        + $"For one folder, write: --prefix {Shell.Word($"{prefix}/")}");
+        + $"For one name, write: --prefix {Shell.Word($"{prefix}{separator}")}");
 }

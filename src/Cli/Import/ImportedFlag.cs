@@ -17,16 +17,19 @@ internal static class ImportedFlag
             value = WithSeed(JsonElement.Parse(value), id);
         }
 
-        return RecordReader.Of(line, key, value, warnings.Concat(Check(key, value)));
+        // Without its conditions, a flag is on for everybody.
+        var flag = Flag.Read(key, value);
+        return flag.Document is { } document && FlagWarnings.FindLostField(document) is { } lost
+            ? new(line, null, $"flag '{key}': {lost}")
+            : RecordReader.Of(line, key, value, warnings.Concat(Check(key, flag)));
     }
 
     /// <summary>
     /// An invalid flag is imported too. Left out, it would be off in silence; so it shows as invalid, and can be corrected
     /// in place.
     /// </summary>
-    private static IEnumerable<string> Check(string key, string value)
+    private static IEnumerable<string> Check(string key, Flag flag)
     {
-        var flag = Flag.Read(key, value);
         if ((flag.Fault?.WithoutValues ?? flag.Problem) is { } problem)
         {
             yield return $"the {flag.Kind} '{key}' is invalid: {problem}";

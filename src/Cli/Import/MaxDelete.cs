@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 
 namespace Quicksilver.Cli.Import;
@@ -6,6 +7,13 @@ namespace Quicksilver.Cli.Import;
 internal readonly record struct MaxDelete(long? Keys, double? Percent)
 {
     public const string Option = "--max-delete";
+
+    public static Option<string[]> CreateOption() => new(Option)
+    {
+        Description = "Delete nothing if the file lacks more keys: a number, or a share of the keys below the prefix such as 5%; "
+            + "repeat it for both. Default: 10 keys, or more if half of the keys stay and the list shrinks by at most 20%",
+        HelpName = "N|N%",
+    };
 
     /// <summary>Of two limits of one kind, the lower one applies. Throws <see cref="ArgumentException"/>.</summary>
     public static MaxDelete Parse(string[] texts)

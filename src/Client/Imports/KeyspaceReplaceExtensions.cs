@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -44,8 +43,8 @@ public static class KeyspaceReplaceExtensions
         this IKeyspace keyspace, IAsyncEnumerable<KeyValuePair<string, T>> rows, ReplaceOptions? options = null,
         CancellationToken cancellation = default)
     {
-        var type = KeyspaceJsonExtensions.Web<T>();
-        var puts = rows.Select(row => Mutation.Put(row.Key, JsonSerializer.SerializeToUtf8Bytes(ValueOf(row), type)));
+        var json = TypedJson<T>.For(KeyspaceJsonExtensions.Web<T>());
+        var puts = rows.Select(row => Mutation.Put(row.Key, json.Write(ValueOf(row))));
         return keyspace.ReplaceAsync(puts, options, cancellation);
     }
 

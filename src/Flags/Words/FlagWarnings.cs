@@ -45,14 +45,18 @@ internal static class FlagWarnings
             yield return $"The field '{ForeignObject.OldFilters}' is of the older schema, and has no effect. {ForeignObject.Conversion}.";
         }
 
-        foreach (var (name, meant, _) in FindMisspeltFields(flag))
+        foreach (var (name, meant, _) in FindMisspeltFields(flag).Distinct())
         {
             yield return $"The field '{name}' has no effect. Write '{meant}'.";
         }
     }
 
+    /// <summary>A sentence about a field that the flag has in place of one that it lacks; null if there is none.</summary>
+    public static string? FindLostField(FlagDocument flag) => FindMisspeltFields(flag).Where(field => field.IsLacking)
+        .Select(field => $"The field '{field.Name}' has no effect. Write '{field.Meant}', or remove it").FirstOrDefault();
+
     /// <returns>Each field with the one of the schema that it resembles, and whether the flag lacks that one.</returns>
-    public static IEnumerable<(string Name, string Meant, bool IsLacking)> FindMisspeltFields(FlagDocument flag)
+    private static IEnumerable<(string Name, string Meant, bool IsLacking)> FindMisspeltFields(FlagDocument flag)
     {
         List<(JsonNode? Parent, string[] Known)> places =
         [
@@ -75,6 +79,24 @@ internal static class FlagWarnings
             places.Add((audience, ["Users", "Groups", FilterEdits.Rollout, "Exclusion"]));
             places.Add((audience.Field("Exclusion"), ["Users", "Groups"]));
             places.AddRange(audience.Objects("Groups").Select(group => ((JsonNode?)group, (string[])["Name", "RolloutPercentage"])));
+        }
+
+        // Filters in another place, or under another name, would leave the flag on for everybody.
+        var filters = flag.Json["conditions"].Field("client_filters");
+        if (flag.Json.Field("client_filters") is not null)
+        {
+            yield return ("client_filters", "conditions.client_filters", filters is null);
+        }
+
+        if (flag.Json.Field("requirement_type") is not null)
+        {
+            yield return ("requirement_type", "conditions.requirement_type", flag.Json["conditions"].Field("requirement_type") is null);
+        }
+
+        var others = filters is null ? flag.Json["conditions"] as JsonObject : null;
+        if (others?.FirstOrDefault(field => field.Value is JsonArray or JsonObject).Key is { } unknown)
+        {
+            yield return (unknown, "client_filters", true);
         }
 
         foreach (var (parent, known) in places)

@@ -66,6 +66,9 @@ public sealed class DoubtfulEditTests(LiveNode node) : KeyspaceStory(node)
     [Theory]
     [InlineData("pay.json", """{"enabled":true,"condtions":{"client_filters":[]}}""", " --flags", "Write 'conditions'")]
     [InlineData("pay.json", """{"enabled":true,"conditions":{"client_filters":[{"name":"Beta"}]}}""", "", "Add --flags")]
+    [InlineData("pay.json", """{"enabled":true,"client_filters":[]}""", " --flags", "Write 'conditions.client_filters'")]
+    [InlineData("pay.json", """{"enabled":true,"requirement_type":"All"}""", " --flags", "Write 'conditions.requirement_type'")]
+    [InlineData("pay.json", """{"enabled":true,"conditions":{"filters":[]}}""", " --flags", "Write 'client_filters'")]
     [InlineData("search", "off", " --flags", "Remove one of them")]
     [InlineData("search.json.orig", "{}", "", "left behind")]
     public async Task Apply_refuses_a_file_that_would_not_do_what_it_says(string file, string content, string options, string advice)
@@ -75,5 +78,30 @@ public sealed class DoubtfulEditTests(LiveNode node) : KeyspaceStory(node)
 
         Assert.Contains(advice, (await QsAsync($"apply KS ~/flags{options}", ExitCodes.Error)).Errors, StringComparison.Ordinal);
         Assert.Equal("", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task An_import_does_not_store_a_flag_without_its_misspelt_conditions()
+    {
+        Write("flags.json", """{"feature_management":{"feature_flags":[{"id":"pay","enabled":true,"condtions":{"client_filters":[]}}]}}""");
+
+        var run = await QsAsync("import KS ~/flags.json --format flags", ExitCodes.Error);
+
+        Assert.Contains("Write 'conditions'", run.Errors, StringComparison.Ordinal);
+        Assert.Equal("", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task Apply_takes_a_limit_of_its_own_in_place_of_the_default_limit()
+    {
+        Write("keys.env", string.Join('\n', Enumerable.Range(0, 40).Select(number => $"K{number}=v")));
+        await QsAsync("apply KS ~/keys.env --format env");
+        Write("keys.env", "K0=v");
+
+        Assert.Contains("--max-delete 100%", (await QsAsync("apply KS ~/keys.env --format env", ExitCodes.Guarded)).Errors, StringComparison.Ordinal);
+        await QsAsync("apply KS ~/keys.env --format env --max-delete 38", ExitCodes.Guarded);
+        await QsAsync("apply KS ~/keys.env --format env --max-delete 97%", ExitCodes.Guarded);
+        await QsAsync("apply KS ~/keys.env --format env --max-delete 100%");
+        Assert.Equal("K0=v", await KeysAsync());
     }
 }

@@ -161,11 +161,20 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
         List<StoredName> names = [];
         for (var hint = 0; reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
         {
-            names.Add(shape.Match(ref reader, ref hint));
+            var name = shape.Match(ref reader, ref hint);
+            reader.Read();
+            names.Add(name.IsUnread && !MayBeBoolean(ref reader) ? name with { IsNoBoolean = true } : name);
         }
 
         return names;
     }
+
+    private static bool MayBeBoolean(ref Utf8JsonReader reader) => reader.TokenType switch
+    {
+        JsonTokenType.True or JsonTokenType.False => true,
+        JsonTokenType.String or JsonTokenType.Number => new BooleanCell().ToJson(CellText.Of(ref reader).Trim()) is not null,
+        _ => false,
+    };
 
     /// <summary>Visits an object in which several names fit one property.</summary>
     private void VisitRivals(scoped ref Utf8JsonReader reader, ObjectShape shape, PropertyTally? tally, long misspelledAt)

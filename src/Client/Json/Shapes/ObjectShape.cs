@@ -84,22 +84,26 @@ internal sealed class ObjectShape(Type type)
 
         return best.Property is { IsRead: true } ? best : new(text)
         {
+            IsComputed = best.Property is { IsWritten: true, LacksSetter: false },
             IsOfDerived = Derived.Values.Any(other => other.Properties.Any(one => one.IsRead && FitOf(one, text, loose) != NameFit.None)),
         };
     }
 
     /// <summary>
     /// Throws <see cref="StoredNameException"/> if an object lacks a needed property and has a name that no property reads,
-    /// as after the renaming of a column. An object that only omits a zero has no such name.
+    /// as after the renaming of a column. An object that only omits a zero has no such name. Many writers omit false, so
+    /// only a name whose value could be a boolean counts as the new name of one.
     /// </summary>
     public void ThrowIfRenamed(List<StoredName> names)
     {
-        if (names.Find(name => name.IsUnread) is { } unread
-            && Array.Find(Properties, property => property.IsNeeded && !names.Exists(name => name.Property == property)) is { } lacking)
+        foreach (var lacking in Properties.Where(property => property.IsNeeded && !names.Exists(name => name.Property == property)))
         {
-            throw new StoredNameException(
-                $"it lacks the property {JsonShape.NameOf(type)}.{lacking.MemberName}, and has the name {unread}, which no property reads. "
-                + "Correct the name, or give that parameter a default value. If it is the key column, import with --keep-key-column");
+            if (names.Find(name => name.IsUnread && !(name.IsNoBoolean && lacking.Type == typeof(bool))) is { } unread)
+            {
+                throw new StoredNameException(
+                    $"it lacks the property {JsonShape.NameOf(type)}.{lacking.MemberName}, and has the name {unread}, which no property reads. "
+                    + "Correct the name, or give that parameter a default value. If it is the key column, import with --keep-key-column");
+            }
         }
     }
 

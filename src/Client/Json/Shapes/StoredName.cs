@@ -19,8 +19,14 @@ internal sealed record StoredName(string Text, PropertyShape? Property = null, N
     /// <summary>True if only a derived type reads it.</summary>
     public bool IsOfDerived { get; init; }
 
+    /// <summary>True if the type writes it itself, as it does for a computed property.</summary>
+    public bool IsComputed { get; init; }
+
+    /// <summary>True if its value in one object is known to mean neither true nor false.</summary>
+    public bool IsNoBoolean { get; init; }
+
     /// <summary>True if it has data that the type does not get. Names such as $schema and $id have none.</summary>
-    public bool IsUnread => Property is null && !IsDiscriminator && !Text.StartsWith('$');
+    public bool IsUnread => Property is null && !IsDiscriminator && !IsComputed && !Text.StartsWith('$');
 
     /// <summary>The form in which names are compared: in upper case, and without underscores, hyphens and spaces.</summary>
     public static string Loosen(string name) =>
