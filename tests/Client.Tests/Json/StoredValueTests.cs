@@ -30,6 +30,15 @@ public sealed partial class StoredValueTests
         });
 
     [Theory]
+    [InlineData("{'hits':1,'created':'2027-01-04','id':17,'tags':[true]}", true)]
+    [InlineData("{'isPermanent':true,'isOften':false}", true)]
+    [InlineData("{'hits':1,'forever':true}", false)]
+    [InlineData("{'hits':1,'created':'2027-01-04','forever':'t'}", false)]
+    [InlineData("{'hits':1,'forever':1}", false)]
+    public void A_value_may_omit_false_beside_other_names_and_zero_beside_computed_ones(string json, bool isValid) =>
+        Assert.Equal(isValid, TypedJson<Ban>.For(KeyspaceJsonExtensions.Web<Ban>()).TryRead(Json(json), out _) is null);
+
+    [Theory]
     [InlineData("{'name':'a'}", 10, true)]
     [InlineData("{'name':'a'}", 9, false)]
     [InlineData("{'name':'a','unitPrice':0}", 10, false)]
@@ -93,6 +102,11 @@ public sealed partial class StoredValueTests
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private sealed record Product(string Name, decimal UnitPrice, decimal? Discount, Size? Size, bool IsNew = false);
+
+    private sealed record Ban(int Hits, bool IsPermanent)
+    {
+        public bool IsOften => Hits > 9;
+    }
 
     private readonly record struct Size(int Width);
 

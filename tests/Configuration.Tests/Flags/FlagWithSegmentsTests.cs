@@ -121,7 +121,7 @@ public sealed class FlagWithSegmentsTests(Node node)
             "(?s)create.reports.*update.segments/paying.*before: .*plan is team.*after: .*plan is pro.*who has the flag 'other'",
             await QsAsync("flag copy KS reports --to KS-2", 2));
         Assert.Null(await target.GetAsync("reports", cancellation: Stop));
-        await QsAsync("flag copy KS reports --to KS-2 --yes");
+        await QsAsync("flag copy KS reports --to KS-2 --yes --force");
         Assert.Single((await target.GetManyAsync(["reports", "segments/paying"], cancellation: Stop)).DistinctBy(entry => entry!.Revision));
         Assert.Contains("no difference", await QsAsync("flag copy KS reports --to KS-2"), StringComparison.Ordinal);
 

@@ -131,7 +131,7 @@ public sealed class FlagAccessTests : IDisposable
         (await Ofrep.PostAsync(http, "flags", "shop/broken", "{}", web)).AssertIs(400, "hidden-value");
 
         await AdminAsync($"access secret remove web {secret.Split('_')[1]}");
-        await AdminAsync("flag off flags shop/pay");
+        await AdminAsync("flag off flags shop/pay --exact");
         await Assert.ThrowsAnyAsync<IOException>(() => Ofrep.NextEventAsync(events));
         (await Ofrep.SendAsync(http, HttpMethod.Get, stream)).AssertIs(401, "ticket");
         (await Ofrep.PostAsync(http, "flags", null, "{}", web)).AssertIs(401, "was removed");

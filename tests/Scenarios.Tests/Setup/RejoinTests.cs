@@ -18,8 +18,11 @@ public sealed class RejoinTests
         await third.KeepAsync(await first.InviteAsync("--hub"));
         await third.StopAsync();
         await first.QsAsync("hub remove hub-2 --force");
-        await third.RefuseAsync("join gone", "hub-2 is revoked.*qs invite --hub");
-        await third.SetUpAsync(await first.FollowAsync(await third.RefuseAsync("init prod", "If hub-2 was removed")));
+
+        // The members reject the revoked certificate a moment after the removal.
+        const string IsOutside = "hub-2 is (revoked|not a member).*qs invite --hub";
+        await third.RefuseAsync("join gone", IsOutside);
+        await third.SetUpAsync(await first.FollowAsync(await third.RefuseAsync("init prod", IsOutside)));
         await third.CatchUpAsync(first);
 
         var advice = await third.ChangeAsync("init prod --address 127.215.0.4");
