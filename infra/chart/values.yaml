@@ -80,7 +80,8 @@ nodes:
 
 tls:
   # True lets other clusters join with credentials: the hub members get the key of the authority, and their Services open port 8080.
-  hubSigns: false
+  # Off by default. Once it is on, Helm turns it off only for an explicit false.
+  hubSigns: null
   # For a release of one region without a hub: a Secret with the credentials of the principal region.NAME, in place of an authority.
   # Its upstreams must be the hub members.
   credentialsSecret: ""

@@ -2,7 +2,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Architecture.Tests;
 
-/// <summary>Goal: Helm refuses a time that would keep a node from starting, before it replaces a pod. Method: the chart is rendered.</summary>
+/// <summary>Goal: Helm refuses a value that would keep a node from starting, before it replaces a pod. Method: the chart is rendered.</summary>
 [Trait(Tier.Name, Tier.Integration)]
 public sealed class ChartSettingsTests
 {
@@ -16,5 +16,16 @@ public sealed class ChartSettingsTests
         var (code, text) = await ChartRenderingTests.HelmAsync(
             "template", "a", Repository.PathOf("infra", "chart"), "--set", $"image.repository=r,{values}");
         Assert.Equal((isRefused, isRefused), (code != 0, text.Contains("Write that time with a unit", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("Retention:MaxAge", true)]
+    [InlineData("Audit:Keyspaces", false)]
+    public async Task A_line_end_is_refused_outside_of_a_list(string setting, bool isRefused)
+    {
+        var (code, text) = await ChartRenderingTests.HelmAsync(
+            "template", "a", Repository.PathOf("infra", "chart"), "--set", "image.repository=r",
+            "--set-json", $$"""nodes.settings={"{{setting}}":"7d\n"}""");
+        Assert.Equal((isRefused, isRefused), (code != 0, text.Contains("has a control character", StringComparison.Ordinal)));
     }
 }

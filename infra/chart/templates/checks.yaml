@@ -151,6 +151,11 @@
   {{- $advice := "Pass your values with -f, or add --reset-then-reuse-values. To end the backups, add --set backup.enabled=false" }}
   {{- fail (printf "This release makes backups, and these values lack backup.enabled. %s" $advice) }}
 {{- end }}
+{{- $runningHub := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quicksilver.hub" .) }}
+{{- if and (kindIs "invalid" $tls.hubSigns) (contains "/etc/quicksilver/authority" (toJson $runningHub.spec)) }}
+  {{- $advice := "If other clusters or machines renew their certificates there, add --set tls.hubSigns=true. If not, set it to false" }}
+  {{- fail (printf "The hub of this release signs certificates, and these values lack tls.hubSigns. %s" $advice) }}
+{{- end }}
 {{- $hubSecret := print (include "quicksilver.hub" .) "-certificates" }}
 {{- if and .Values.restore.copy .Values.restore.name (lookup "v1" "Secret" .Release.Namespace $hubSecret) }}
   {{- $state := (lookup "v1" "ConfigMap" .Release.Namespace (print $prefix "operator")).data | default dict }}

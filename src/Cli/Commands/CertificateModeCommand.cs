@@ -97,7 +97,7 @@ internal static class CertificateModeCommand
         { TakesPlain: null } old => $"{old.Node} runs version {old.Version}, which cannot limit certificates. Upgrade all nodes first.",
         { } plain => $"{plain.Node} takes connections without a certificate. Give each node Security:Certificate, and remove Security:Plain.",
         _ => inspection.Findings.FirstOrDefault(problem => problem.Level == HealthLevel.Silent) is { } silent
-            ? $"every node must be checked first: {silent.Text.TrimEnd('.')}. Bring it back, or run qs node retire."
+            ? $"every node must be checked first: {silent.Text.TrimEnd('.')}. Bring it back. If it is gone for good, run qs node retire."
             : null,
     };
 

@@ -33,7 +33,7 @@ internal static class FormerHubMachine
 
             if (ledger.Machines.Any(row => row.Id.Name == name.Value))
             {
-                run.Warn(WhatRemains(name));
+                run.Warn($"{WhatRemains(name)} An admin.pem that version 0.7 made there stays valid until you revoke its file.");
             }
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound && !run.IsOfPrincipal)

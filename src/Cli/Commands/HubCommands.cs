@@ -108,7 +108,7 @@ internal static class HubCommands
                     return await RefuseAsync(run, refusal);
                 }
 
-                Say(run, node, "removed", $"{node} was removed. Stop its process, or it waits to be added again.");
+                Say(run, node, "removed", $"{node} was removed. Stop its process.");
                 await FormerHubMachine.WarnAfterRemovalAsync(run, node);
                 return ExitCodes.Ok;
             });

@@ -115,7 +115,9 @@ internal static class RunningNodes
         return end.FindLoss(node.Node.Value, node.Position.History.ToString(), node.Position.Revision) is not { } loss ? null
             : node.Position.History != end.History ? new(loss, "To keep that data, back the node up to a new directory, and restore that backup.")
             : new(
-                loss, $"To keep the later writes, first run: qs backup {Shell.Word(backup.Name)} --gateway {Shell.Word(gateway)}{identity}",
+                $"{loss} Its gateway is {gateway}.",
+                $"If {node.Node} is a partial replica, use the next gateway above in this command. "
+                + $"To keep the later writes, first run: qs backup {Shell.Word(backup.Name)} --gateway {Shell.Word(gateway)}{identity}",
                 node.Position.Revision);
     }
 

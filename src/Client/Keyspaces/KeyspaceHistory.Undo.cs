@@ -78,6 +78,7 @@ internal sealed partial class KeyspaceHistory
     private async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, bool isAsWritten, UndoCommit around, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(plan);
+        ThrowIfOfCertificates(plan);
         var done = new UndoResult(CommitStatus.Unchanged, 0, 0, plan.Seen);
         try
         {
@@ -101,6 +102,20 @@ internal sealed partial class KeyspaceHistory
         {
             var why = e.InnerException as QuicksilverException ?? new(QuicksilverErrorCode.Unavailable, "The caller cancelled it.");
             throw new OperationCanceledException("The undo was cancelled after a part of it was committed.", StoppedAfter(done, why), cancellation);
+        }
+    }
+
+    /// <summary>An undo of all access rights would otherwise end the limits of certificates, and make revoked ones valid again.</summary>
+    private void ThrowIfOfCertificates(UndoPlan plan)
+    {
+        if (Name == AccessRows.Keyspace
+            && plan.Steps.FirstOrDefault(step => CertificateRow.Is(step.Key.Span) || RevocationRows.KeyIdOf(step.Key.Span) is not null) is { } found)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.GuardRefused,
+                $"The undo includes '{found.Key}', but no undo changes the mode or the revocations of certificates. Nothing was changed. "
+                + $"Undo one key, such as {AccessRows.PrincipalPrefix}NAME. To end the limits, run: qs access certificates all",
+                WriteOutcome.NotCommitted);
         }
     }
 

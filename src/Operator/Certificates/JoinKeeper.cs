@@ -65,7 +65,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
             catch (QuicksilverException e)
             {
                 problem = e.Code == QuicksilverErrorCode.Unavailable
-                    ? $"{e.Message} The hub's release needs tls.limited."
+                    ? $"{e.Message} The hub's release needs tls.hubSigns=true, and limited certificates."
                     : $"The hub refuses the credentials in the Secret {tls.CredentialsSecret}: {e.Message}";
             }
 

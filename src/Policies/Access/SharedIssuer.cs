@@ -13,6 +13,13 @@ internal sealed record SharedIssuer(string Url, string Everybody, string Example
     private static readonly string[] s_ofGitHub =
         ["repository", "repository_id", "repository_owner", "repository_owner_id", "workflow_ref", "enterprise", "enterprise_id"];
 
+    /// <summary>A stranger's project can have any value in these. GitLab also signs people in, whose claims are too many to list.</summary>
+    private static readonly string[] s_ofAnyGitLabProject =
+    [
+        "aud", "iss", "ref", "ref_type", "ref_path", "ref_protected", "environment", "environment_protected", "environment_action",
+        "deployment_tier", "pipeline_source", "runner_environment", "project_visibility", "user_access_level", "email_verified", "sha",
+    ];
+
     /// <summary>The issuer of a GitHub enterprise has its name after the URL, and serves only its repositories.</summary>
     public static SharedIssuer GitHub { get; } = new(
         "https://token.actions.githubusercontent.com", "every repository on GitHub", "repository_id=ID",
@@ -23,6 +30,7 @@ internal sealed record SharedIssuer(string Url, string Everybody, string Example
     private static readonly SharedIssuer[] s_all =
     [
         GitHub, new("https://accounts.google.com", "every Google account", "hd=DOMAIN", (name, _) => name is "sub" or "hd" or "email"),
+        new("https://gitlab.com", "every project on GitLab", "project_id=ID", (name, _) => !s_ofAnyGitLabProject.Contains(name)),
     ];
 
     /// <summary>The issuer whose customers the rule all admits; null for a rule that names one, and for a private issuer.</summary>

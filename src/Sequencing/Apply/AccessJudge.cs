@@ -11,6 +11,8 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
     private const string EndsLimits = "This deletion would give every certificate all rights. "
         + "If you intend that, first run: qs access certificates all";
 
+    private const string ModeExpires = "The mode of certificates cannot expire, because every certificate would then get all rights.";
+
     public StagedPolicy<AccessPolicy> Policies { get; } = new(batch);
 
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
@@ -53,11 +55,26 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
                 takesModes: batch.FeatureLevel >= FeatureLevels.CertificateModes,
                 takesMachines: batch.FeatureLevel >= FeatureLevels.Machines)
                 ?? (ProtectsMode && Policies.After(keyspace.Id, command.MutationBytes)?.StoredMode is null ? EndsLimits : null)
+                ?? (batch.FeatureLevel >= FeatureLevels.LimitedByDefault && ExpiresMode(command.MutationBytes) ? ModeExpires : null)
             : null;
 
     /// <summary>Without its row the mode is <c>all</c>, so an undo or a deleted prefix would end the limits unnoticed.</summary>
     private bool ProtectsMode =>
         batch.FeatureLevel >= FeatureLevels.LimitedByDefault && Policies.Current.Certificates == CertificateMode.Limited;
+
+    private static bool ExpiresMode(ReadOnlySpan<byte> mutations)
+    {
+        var reader = new ByteReader(mutations);
+        for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        {
+            if (MutationFormat.Read(ref reader) is { Kind: MutationKind.PutExpiring } put && CertificateRow.Is(put.Key))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <inheritdoc cref="MachineRevocations.Add"/>
     public CommitOutcome? RevokeMachines(KeyspaceState keyspace, ref ReadOnlySpan<byte> mutations) =>

@@ -25,6 +25,8 @@ public sealed class SharedIssuerTests(LiveNode node) : IClassFixture<LiveNode>
     [InlineData(Google, "azp=qs", "--claim hd=DOMAIN")]
     [InlineData(Google, "hd=example.com", null)]
     [InlineData(Google, "sub=1", null)]
+    [InlineData("https://gitlab.com", "ref=main ref_protected=true", "--claim project_id=ID")]
+    [InlineData("https://gitlab.com", "project_id=1 ref=main", null)]
     public async Task Rule_is_stored_only_if_it_names_a_customer(string url, string claims, string? advice)
     {
         var name = await node.KeyspaceAsync();

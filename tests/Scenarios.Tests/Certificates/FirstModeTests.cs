@@ -74,6 +74,7 @@ public sealed class FirstModeTests : IAsyncDisposable
         [
             ("delete quicksilver.access certificates", "run: qs access certificates all"),
             ("undo quicksilver.access certificates --to 1 --yes", "run: qs access certificates all"),
+            ("put quicksilver.access certificates limited --ttl 1h", "cannot expire"),
             ("delete quicksilver.access --prefix cert --yes", "use qs access remove"),
             ("keyspace delete quicksilver.access --yes", "use qs access remove"),
         ];
@@ -82,6 +83,24 @@ public sealed class FirstModeTests : IAsyncDisposable
             var run = await QsAsync(deletion);
             Assert.True(run.Errors.Contains(advice, StringComparison.Ordinal), $"{deletion}: {run.Errors}");
             Assert.NotEqual(ExitCodes.Ok, run.ExitCode);
+        }
+
+        Assert.Equal("limited\n", await SucceedAsync("access certificates"));
+    }
+
+    [Fact]
+    public async Task No_undo_brings_back_an_earlier_mode_or_a_revoked_certificate()
+    {
+        await StartAsync(isSecured: true);
+        string[] changes = ["access certificates limited", "certificates revoke certificates/checkout.pem"];
+        await SucceedAsync("access certificates all");
+        foreach (var change in changes)
+        {
+            var before = Cluster["hub"].Status.Position.Revision;
+            await SucceedAsync(change);
+
+            var run = await QsAsync($"undo quicksilver.access --prefix cert --to {before} --yes");
+            Assert.True(run.ExitCode == ExitCodes.Guarded && run.Errors.Contains("no undo changes", StringComparison.Ordinal), run.Errors);
         }
 
         Assert.Equal("limited\n", await SucceedAsync("access certificates"));
