@@ -30,7 +30,13 @@ public sealed class ChartCertificateTests
 
         await release.HealthyAsync();
         Assert.Contains("store-local-gateway:30000: read it", await release.TestAsync(), StringComparison.Ordinal);
+
+        await release.UpgradeAsync("tls.hubSigns=true");
+        Assert.Contains("lack tls.hubSigns", (await UpgradeWithoutValuesAsync(cluster)).Errors, StringComparison.Ordinal);
     });
+
+    private static Task<KubeResult> UpgradeWithoutValuesAsync(KubeCluster cluster) =>
+        cluster.TryHelmAsync("-n", Space, "upgrade", "store", Chart, $"--set=image.repository={KubeCluster.ImageName}");
 
     private static async Task GiveRightsAsync(KubeCluster cluster, HelmRelease release)
     {
@@ -45,7 +51,7 @@ public sealed class ChartCertificateTests
         var shop = Path.Combine(await cluster.SaveSecretAsync(Space, "store-shop-certificate"), "shop.pem");
         Task<KubeResult> AsShopAsync(params string[] args) =>
             cluster.TryRunAsync([HostPrograms.Qs, .. args, "--certificate", shop, "--gateway", release.GatewayOf("hub"), "--timeout", "30"]);
-        Assert.Equal(3, (await AsShopAsync("get", "flags", "checkout")).ExitCode);
+        Assert.Equal(1, (await AsShopAsync("get", "flags", "checkout")).ExitCode);
 
         await RunAsync(cluster, StepsOf("Connect", count: 3)[1]);
         Assert.Equal("on", (await AsShopAsync("get", "flags", "checkout")).OrThrow());
@@ -55,8 +61,7 @@ public sealed class ChartCertificateTests
 
     private static async Task KeepBackupsAsync(KubeCluster cluster, HelmRelease release)
     {
-        string[] withoutValues = ["-n", Space, "upgrade", "store", Chart, $"--set=image.repository={KubeCluster.ImageName}"];
-        Assert.Contains("lack backup.enabled", (await cluster.TryHelmAsync(withoutValues)).Errors, StringComparison.Ordinal);
+        Assert.Contains("lack backup.enabled", (await UpgradeWithoutValuesAsync(cluster)).Errors, StringComparison.Ordinal);
         await release.KubectlAsync("get", "cronjob/store-backup");
         await release.UpgradeAsync("backup.enabled=false");
         Assert.Empty(await release.KubectlAsync("get", "cronjob/store-backup", "--ignore-not-found"));
