@@ -142,7 +142,7 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
         await KubectlAsync("wait", "job/first", "--for=condition=complete", Wait);
         (await _load.QsAsync("put", KubeLoad.Keyspace, "later", "value", "--timeout", "60")).OrThrow();
 
-        string[] restore = ["infra/kubernetes/restore/restore.sh", JobOverlay("restore", "Job", "", "")];
+        string[] restore = ["infra/kubernetes/restore/restore.sh", JobOverlay("restore", "Job", "", ""), "--accept-loss"];
         var members = await UidsAsync("hub-0", "hub-1", "hub-2");
         await SetBackupAsync("/backups/wrong");
         Assert.Contains("The hub is unchanged", (await _cluster.TryRunAsync(restore)).Errors, StringComparison.Ordinal);

@@ -102,7 +102,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
 
         // A restored hub has no change log, so a new region needs a snapshot.
         await cluster.RemoveAsync(Hub);
-        await cluster.QsAsync(["restore", Backup, cluster.Nodes.DataOf(Hub)]);
+        await cluster.QsAsync(["restore", "--accept-loss", Backup, cluster.Nodes.DataOf(Hub)]);
         await cluster.StartAsync(Hub);
         before = link.BytesToClients;
         await CompareAsync("new region", async _ =>

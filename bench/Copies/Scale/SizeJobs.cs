@@ -56,7 +56,7 @@ internal static class SizeJobs
         await cluster.RemoveAsync(Hub);
         await StepAsync("restore", async () =>
         {
-            await cluster.QsAsync(["restore", backup, cluster.Nodes.DataOf(Hub)]);
+            await cluster.QsAsync(["restore", "--accept-loss", backup, cluster.Nodes.DataOf(Hub)]);
             await cluster.StartAsync(Hub);
         });
         await StepAsync("a write after it, until the region has it", async () =>

@@ -116,8 +116,13 @@ public sealed class ChartTests
         Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
         Assert.Empty(load.Errors);
 
+        // The load has written since the backup.
+        await release.BeginUpgradeAsync("restore.name=outdated", "restore.url=");
+        Assert.Contains("restore.acceptLoss=true", await release.StatusAsync("restore outdated has failed"), StringComparison.Ordinal);
+        Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
+
         // The verification finds this mistake too, so the hub does not stop.
-        await release.BeginUpgradeAsync("restore.name=future", "restore.url=", "restore.at=99999999");
+        await release.BeginUpgradeAsync("restore.name=future", "restore.at=99999999", "restore.acceptLoss=true");
         Assert.Contains("does not have revision", await release.StatusAsync("restore future has failed"), StringComparison.Ordinal);
         Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
         Assert.Empty(load.Errors);

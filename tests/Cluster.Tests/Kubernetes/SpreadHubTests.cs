@@ -115,7 +115,7 @@ public sealed class SpreadHubTests
         await us.Release.BackUpAsync("first");
         await eu.Release.QsAsync("put", KubeLoad.Keyspace, "mistake", "1");
         var start = TimeProvider.System.GetTimestamp();
-        await us.Release.BeginUpgradeAsync("restore.name=good");
+        await us.Release.BeginUpgradeAsync("restore.name=good", "restore.acceptLoss=true");
         await us.ReadyAsync(180);
         await ReadyAsync([eu, asia], 60);
         Note($"FIGURE the restore took {TimeProvider.System.GetElapsedTime(start).TotalSeconds:0} s");
