@@ -36,7 +36,12 @@ public sealed class JoinedMachineTests
         await ReadAsync(Eu0, "before", "released");
         await ReadAsync(Eu0, "after", "today");
 
-        // Today's commands find nothing to do in the released files.
+        // The step of the upgrade ties each administrator's certificate to its machine. After that, today's commands find nothing to do.
+        foreach (var machine in new[] { Hub0, Hub1 })
+        {
+            Assert.EndsWith("Changed: files of qs.", (await machines.TryAsync(machine, "quicksilver init prod")).Success().Trim(), StringComparison.Ordinal);
+        }
+
         foreach (var (machine, command) in new[] { (Hub0, "quicksilver init prod"), (Hub1, "quicksilver init prod"), (Eu0, invitation) })
         {
             var repeated = await machines.TryAsync(machine, command);
