@@ -22,9 +22,8 @@ internal sealed class SegmentedManager(FeatureManager manager, FlagSources flags
     public Task<bool> IsEnabledAsync<TContext>(string feature, TContext context) =>
         IsEnabledAsync(feature, context, CancellationToken.None).AsTask();
 
-    /// <summary>A context of the application's own type stays, because its own filters may need it.</summary>
     public ValueTask<bool> IsEnabledAsync<TContext>(string feature, TContext context, CancellationToken cancellationToken) =>
-        context is TargetingContext plain && plain.GetType() == typeof(TargetingContext) && ForVariants(feature, plain) is { } complete
+        context is ITargetingContext who && ForVariants(feature, who) is { } complete
             ? manager.IsEnabledAsync(feature, complete, cancellationToken)
             : manager.IsEnabledAsync(feature, context, cancellationToken);
 
@@ -34,8 +33,10 @@ internal sealed class SegmentedManager(FeatureManager manager, FlagSources flags
     public ValueTask<Variant> GetVariantAsync(string feature, ITargetingContext context, CancellationToken cancellationToken) =>
         manager.GetVariantAsync(feature, ForVariants(feature, context) ?? context, cancellationToken);
 
+    /// <summary>Null if the context stays. A filter of the application may need a context of the application's own type.</summary>
     private TargetingContext? ForVariants(string feature, ITargetingContext context) =>
-        feature is not null && context is not null && flags.Find(feature)?.Flag.Rules?.VariantSegments is [_, ..] segments
+        feature is not null && context is not null && flags.Find(feature)?.Flag.Rules is { VariantSegments: [_, ..] segments } rules
+        && (context.GetType() == typeof(TargetingContext) || !rules.CustomFilters.Any())
             ? flags.AddKnownSegments(context, segments)
             : null;
 
@@ -44,8 +45,9 @@ internal sealed class SegmentedManager(FeatureManager manager, FlagSources flags
     {
         public async ValueTask<TargetingContext> GetContextAsync()
         {
+            // The library gives the default variant for null, and would draw one for an empty context.
             var who = await own.GetContextAsync().ConfigureAwait(false);
-            return flags.AddKnownSegments(who ?? new(), flags.Groups.SegmentNames) ?? who!;
+            return who is null ? null! : flags.AddKnownSegments(who, flags.Groups.SegmentNames) ?? who;
         }
     }
 }

@@ -105,7 +105,7 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
 
     /// <summary>Null if no name is near.</summary>
     private async Task<string?> SuggestAsync() =>
-        FlagNames.Near(name, await AfterWriteAsync(() => SimilarFlags.ListNamesAsync(_keyspace, name, run.Cancellation))) is [_, ..] near
+        FlagNames.Near(name, await AfterWriteAsync(() => FlagSearch.ListNamesAsync(_keyspace, name, run.Cancellation))) is [_, ..] near
             ? SimilarFlags.Question(near)
             : null;
 

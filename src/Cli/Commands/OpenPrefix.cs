@@ -13,8 +13,8 @@ internal static class OpenPrefix
     };
 
     /// <summary>
-    /// Throws <see cref="ArgumentException"/> if a key continues the last word of the prefix, and that word may be a whole name: it
-    /// is a number, another key ends it there, or a separator ends the longer word. So <c>sku</c> passes for keys such as <c>sku17</c>.
+    /// Throws <see cref="ArgumentException"/> if a key continues the last name of the prefix, as <c>acme-corp</c> does for
+    /// <c>acme</c>. Only a prefix that ends in a letter, and starts keys of a single word, passes: <c>sku</c> for <c>sku17</c>.
     /// </summary>
     public static async Task ThrowIfAmbiguousAsync(Invocation run, IKeyspace keyspace, Key prefix)
     {
@@ -30,11 +30,11 @@ internal static class OpenPrefix
             await foreach (var row in keyspace.ScanKeysAsync(scan, run.Cancellation).Take(Limits.MaxPrefixRows))
             {
                 var rest = row.Key.Memory[prefix.Span.Length..];
-                var isLonger = !rest.IsEmpty && PrefixNeighbours.IsOfWord(rest.Span[0]);
+                var isLonger = !rest.IsEmpty && PrefixNeighbours.IsOfName(rest.Span[0]);
                 longer ??= isLonger ? row.Key : (Key?)null;
-                var end = Array.FindIndex(rest.ToArray(), letter => !PrefixNeighbours.IsOfWord(letter));
-                separator = end < 0 ? separator : (char)rest.Span[end];
-                isName |= !isLonger || end >= 0;
+                var letters = rest.ToArray();
+                separator = letters.Where(letter => !PrefixNeighbours.IsOfName(letter)).Select(letter => (char)letter).FirstOrDefault(separator);
+                isName |= !isLonger || !Array.TrueForAll(letters, PrefixNeighbours.IsOfWord);
                 if (isName && longer is not null)
                 {
                     throw Refusal(prefix, $"also includes '{longer}', which has a longer name", separator);
@@ -49,5 +49,5 @@ internal static class OpenPrefix
 
     private static ArgumentException Refusal(Key prefix, string problem, char separator) => new(
         $"The prefix '{prefix}' {problem}. Nothing was deleted. If longer names are meant too, add --open-prefix. "
-        + $"For one name, write: --prefix {Shell.Word($"{prefix}{separator}")}");
+        + $"For one name, end it with the separator of your keys, as in: --prefix {Shell.Word($"{prefix}{separator}")}");
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
@@ -10,33 +9,11 @@ namespace Quicksilver.Cli.Commands;
 /// <summary>Finds the other flags that a user may mean by a name, so that an edit that misses them does not succeed.</summary>
 internal sealed class SimilarFlags(Invocation run, WriteTarget target, string name)
 {
-    /// <summary>How many keys are searched.</summary>
-    private const int MaxComparedNames = 50_000;
-
-    /// <summary>How many flags with a similar name are read, and how many of them a question names.</summary>
-    private const int MaxRead = 100, MaxNamed = 5;
+    /// <summary>How many flags a question names.</summary>
+    private const int MaxNamed = 5;
 
     public static string Question(IEnumerable<string> names) =>
         $"Did you mean {string.Join(" or ", names.Take(MaxNamed).Select(other => $"'{other}'"))}?";
-
-    /// <summary>The keys of the whole keyspace, or of the flag's folder if the caller may read no more.</summary>
-    public static async Task<List<string>> ListNamesAsync(IKeyspace keyspace, string flag, CancellationToken cancellation)
-    {
-        foreach (var folder in SegmentReader.PrefixesAbove(flag))
-        {
-            try
-            {
-                var rows = keyspace.ScanKeysAsync(new() { Prefix = Encoding.UTF8.GetBytes(folder), PageSize = Limits.MaxScanRows }, cancellation);
-                return await rows.Take(MaxComparedNames).Select(row => row.Key.ToString()).ToListAsync(cancellation);
-            }
-            catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.KeyspaceNotFound)
-            {
-                // A folder further down may be the caller's.
-            }
-        }
-
-        return [];
-    }
 
     /// <summary>Why a flag of this name must not be created; null if it may.</summary>
     /// <param name="isSwitchOff">A kill switch that misses is an outage, so any similar flag that is on counts.</param>
@@ -48,14 +25,15 @@ internal sealed class SimilarFlags(Invocation run, WriteTarget target, string na
         var staged = RolloutNames.AsNext(target.Keyspace.Name.Value);
         foreach (var copy in staged is null ? [target.Keyspace] : new[] { target.Keyspace, run.Client.Keyspace(RolloutNames.Stable(staged)) })
         {
-            var names = (await ListNamesAsync(copy, name, run.Cancellation)).FindAll(other => Segment.IsName(other) == Segment.IsName(name));
+            var names = (await FlagSearch.ListNamesAsync(copy, name, run.Cancellation))
+                .FindAll(other => Segment.IsName(other) == Segment.IsName(name));
             if (names.Contains(name, FlagNames.Comparer))
             {
                 return null;
             }
 
             meant.AddRange(isSwitchOff
-                ? await ReadAsync(copy, FlagNames.Near(name, names, MaxRead), flag => flag.IsEnabled)
+                ? await ReadAsync(copy, FlagNames.Near(name, names, FlagSearch.MaxRead), flag => flag.IsEnabled)
                 : await ReadAsync(copy, names.Where(other => IsOverride(other) || FlagNames.IsSlip(name, other)), flag => flag.Problem is null));
         }
 
@@ -71,10 +49,7 @@ internal sealed class SimilarFlags(Invocation run, WriteTarget target, string na
         List<string> others;
         try
         {
-            var served = run.Client.Keyspace(target.Served);
-            var names = await ListNamesAsync(served, key, run.Cancellation);
-            others = await ReadAsync(
-                served, names.Where(other => other != key && (IsOverride(other) || FlagNames.Comparer.Equals(other, key))), flag => flag.IsEnabled);
+            others = await FlagSearch.FindStillOnAsync(run.Client.Keyspace(target.Served), key, run.Cancellation);
         }
         catch (QuicksilverException e)
         {
@@ -88,16 +63,11 @@ internal sealed class SimilarFlags(Invocation run, WriteTarget target, string na
         return others.Count > 0;
     }
 
-    private bool IsOverride(string other) => other.EndsWith($"/{name}", StringComparison.OrdinalIgnoreCase);
+    private bool IsOverride(string other) => FlagSearch.Overrides(other, name);
 
     private string SwitchOff(string flag) =>
         $"qs flag off {target.PushedTo ?? target.Keyspace.Name.Value} {Shell.Word(flag)}{(target.PushedTo is null ? "" : " --now")}";
 
-    private async Task<List<string>> ReadAsync(IKeyspace copy, IEnumerable<string> names, Func<Flag, bool> counts)
-    {
-        Key[] keys = [.. names.Take(MaxRead).Select(other => Key.From(other))];
-        var entries = keys is [] ? [] : await copy.GetManyAsync(keys, new ReadOptions { WithLargeValues = false }, run.Cancellation);
-        return [.. keys.Zip(entries).Where(row => row.Second is not null && counts(new StoredFlag(new Row(row.First, row.Second)).Read()))
-            .Select(row => row.First.ToString())];
-    }
+    private Task<List<string>> ReadAsync(IKeyspace copy, IEnumerable<string> names, Func<Flag, bool> counts) =>
+        FlagSearch.FilterAsync(copy, names, counts, run.Cancellation);
 }

@@ -58,6 +58,7 @@ internal static class UndoCommand
 
                 plan = await scope.NarrowAsync(run, target.Keyspace, plan);
                 plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, scope, plan);
+                history.ThrowIfOfCertificates(plan);
                 await ThrowIfSegmentIsLostAsync(run, target, staged, plan);
                 if (!parsed.GetValue(yes))
                 {

@@ -76,5 +76,7 @@ internal sealed class PrefixNeighbours(ReadOnlyMemory<byte> prefix)
     private static ReadOnlySpan<byte> SeparatorOf(ReadOnlySpan<byte> rest) =>
         rest is [var first, var second, ..] && first == second && Joiners.Contains(first) ? rest[..2] : rest[..1];
 
+    public static bool IsOfName(byte letter) => IsOfWord(letter) || Joiners.Contains(letter);
+
     public static bool IsOfWord(byte letter) => letter > 127 || char.IsAsciiLetterOrDigit((char)letter);
 }

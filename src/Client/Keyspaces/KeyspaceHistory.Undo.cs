@@ -106,7 +106,7 @@ internal sealed partial class KeyspaceHistory
     }
 
     /// <summary>An undo of all access rights would otherwise end the limits of certificates, and make revoked ones valid again.</summary>
-    private void ThrowIfOfCertificates(UndoPlan plan)
+    internal void ThrowIfOfCertificates(UndoPlan plan)
     {
         if (Name == AccessRows.Keyspace
             && plan.Steps.FirstOrDefault(step => CertificateRow.Is(step.Key.Span) || RevocationRows.KeyIdOf(step.Key.Span) is not null) is { } found)

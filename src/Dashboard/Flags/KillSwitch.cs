@@ -57,7 +57,28 @@ internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summa
         var (hadEdits, problem) = await change.WriteBackAsync(written, mayBePushing: isUnknown).ConfigureAwait(false);
         var note = problem is not null ? $"Its other unreleased edits are only in its history now. {problem}"
             : hadEdits ? "Its other unreleased edits stay saved, and pass the rings as usual." : null;
-        return refusal is null ? new { Note = note } : throw Conflict($"{Retry} {refusal} {note}".TrimEnd());
+        if (refusal is not null)
+        {
+            throw Conflict($"{Retry} {refusal} {note}".TrimEnd());
+        }
+
+        var stillOn = await DescribeStillOnAsync(query.Client.Keyspace(name), written.Edited.Flag.Name).ConfigureAwait(false);
+        return new { Note = stillOn is null ? note : $"{stillOn} {note}".TrimEnd() };
+    }
+
+    /// <summary>Null if no flag that applications can get in place of this one is on.</summary>
+    private static async Task<string?> DescribeStillOnAsync(IKeyspace served, string key)
+    {
+        try
+        {
+            return await FlagSearch.FindStillOnAsync(served, key, CancellationToken.None).ConfigureAwait(false) is [_, ..] others
+                ? $"These flags are still on, and applications can read them as '{key}': {string.Join(", ", others)}. Switch them off too."
+                : null;
+        }
+        catch (QuicksilverException e)
+        {
+            return $"The search for flags that override it has failed: {e.Message}";
+        }
     }
 
     private static async Task<WrittenFlag> WriteAsync(FlagChange change)

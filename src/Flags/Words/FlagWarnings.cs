@@ -45,15 +45,47 @@ internal static class FlagWarnings
             yield return $"The field '{ForeignObject.OldFilters}' is of the older schema, and has no effect. {ForeignObject.Conversion}.";
         }
 
-        foreach (var (name, meant, _) in FindMisspeltFields(flag).Distinct())
+        foreach (var (name, meant, _) in FindMisplacedFields(flag).Concat(FindMisspeltFields(flag)).Distinct())
         {
             yield return $"The field '{name}' has no effect. Write '{meant}'.";
         }
     }
 
     /// <summary>A sentence about a field that the flag has in place of one that it lacks; null if there is none.</summary>
-    public static string? FindLostField(FlagDocument flag) => FindMisspeltFields(flag).Where(field => field.IsLacking)
-        .Select(field => $"The field '{field.Name}' has no effect. Write '{field.Meant}', or remove it").FirstOrDefault();
+    public static string? FindLostField(FlagDocument flag) => FindMisplacedFields(flag).Concat(FindMisspeltFields(flag))
+        .Where(field => field.IsLacking).Select(field => $"The field '{field.Name}' has no effect. Write '{field.Meant}', or remove it").FirstOrDefault();
+
+    /// <summary>Filters in another place, or under another name, would leave the flag on for everybody.</summary>
+    private static IEnumerable<(string Name, string Meant, bool IsLacking)> FindMisplacedFields(FlagDocument flag)
+    {
+        const string Filters = "client_filters", Requirement = "requirement_type";
+        var conditions = flag.Json["conditions"];
+        (string Name, string Meant)[] ofRoot = [(Filters, Filters), ("filters", Filters), (Requirement, Requirement)];
+        foreach (var (name, meant) in ofRoot.Where(field => flag.Json.Field(field.Name) is not null))
+        {
+            yield return (name, $"conditions.{meant}", conditions.Field(meant) is null);
+        }
+
+        if (conditions is JsonArray { Count: > 0 })
+        {
+            yield return ("conditions[]", $"conditions.{Filters}", true);
+        }
+
+        if (conditions is JsonObject fields && fields.Field(Filters) is null
+            && fields.FirstOrDefault(field => field.Value is JsonArray or JsonObject).Key is { } unknown)
+        {
+            yield return (unknown, Filters, true);
+        }
+
+        string[] ofAudience = ["Users", "Groups", FilterEdits.Rollout, "Exclusion"];
+        foreach (var parameters in flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"]))
+        {
+            foreach (var name in ofAudience.Where(name => parameters.Field(name) is not null))
+            {
+                yield return (name, $"Audience.{name}", true);
+            }
+        }
+    }
 
     /// <returns>Each field with the one of the schema that it resembles, and whether the flag lacks that one.</returns>
     private static IEnumerable<(string Name, string Meant, bool IsLacking)> FindMisspeltFields(FlagDocument flag)
@@ -79,24 +111,6 @@ internal static class FlagWarnings
             places.Add((audience, ["Users", "Groups", FilterEdits.Rollout, "Exclusion"]));
             places.Add((audience.Field("Exclusion"), ["Users", "Groups"]));
             places.AddRange(audience.Objects("Groups").Select(group => ((JsonNode?)group, (string[])["Name", "RolloutPercentage"])));
-        }
-
-        // Filters in another place, or under another name, would leave the flag on for everybody.
-        var filters = flag.Json["conditions"].Field("client_filters");
-        if (flag.Json.Field("client_filters") is not null)
-        {
-            yield return ("client_filters", "conditions.client_filters", filters is null);
-        }
-
-        if (flag.Json.Field("requirement_type") is not null)
-        {
-            yield return ("requirement_type", "conditions.requirement_type", flag.Json["conditions"].Field("requirement_type") is null);
-        }
-
-        var others = filters is null ? flag.Json["conditions"] as JsonObject : null;
-        if (others?.FirstOrDefault(field => field.Value is JsonArray or JsonObject).Key is { } unknown)
-        {
-            yield return (unknown, "client_filters", true);
         }
 
         foreach (var (parent, known) in places)

@@ -69,6 +69,11 @@ public sealed class DoubtfulEditTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("pay.json", """{"enabled":true,"client_filters":[]}""", " --flags", "Write 'conditions.client_filters'")]
     [InlineData("pay.json", """{"enabled":true,"requirement_type":"All"}""", " --flags", "Write 'conditions.requirement_type'")]
     [InlineData("pay.json", """{"enabled":true,"conditions":{"filters":[]}}""", " --flags", "Write 'client_filters'")]
+    [InlineData("pay.json", """{"enabled":true,"filters":[]}""", " --flags", "Write 'conditions.client_filters'")]
+    [InlineData("pay.json", """{"enabled":true,"conditions":[{"name":"Beta"}]}""", " --flags", "Write 'conditions.client_filters'")]
+    [InlineData(
+        "pay.json", """{"enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{"Audience":{"Users":["ada"]},"Exclusion":{}}}]}}""",
+        " --flags", "Write 'Audience.Exclusion'")]
     [InlineData("search", "off", " --flags", "Remove one of them")]
     [InlineData("search.json.orig", "{}", "", "left behind")]
     public async Task Apply_refuses_a_file_that_would_not_do_what_it_says(string file, string content, string options, string advice)

@@ -42,7 +42,7 @@ public sealed class FlagNameTests(LiveNode node) : KeyspaceStory(node)
         await QsAsync("delete KS.next checkout-v2");
 
         await QsAsync("flag off KS.next checkout-v2");
-        await QsAsync("delete KS.next --prefix checkout --yes");
+        await QsAsync("delete KS.next --prefix checkout --open-prefix --yes");
         await QsAsync("flag off KS chekout --now", ExitCodes.NotFound);
     }
 

@@ -30,10 +30,10 @@ public sealed class TrailExportTests
             Stop, hubs: 1, regions: [], under: _ => environment, prepare: nodes => Task.Run(() => nodes.Secure("hub-0"), Stop));
         await using var dashboard = cluster.StartQs("hub-0", "dashboard", "--write", "--no-browser", "--json", "--port", $"{Ports.Free()}");
         await QsAsync("keyspace create shop");
-        await QsAsync("put shop brief private --ttl 100ms");
+        var before = JsonNode.Parse(await QsAsync("put shop brief private --ttl 100ms --json"))!["revision"];
         await QsAsync($"put shop large {new string('x', 2 << 20)}");
         await QsAsync("put shop cart/a private");
-        await QsAsync("undo shop cart/ --to 1 --yes");
+        await QsAsync($"undo shop cart/ --to {before} --yes");
         await QsAsync("access add pipeline --write shop --operate");
         var secret = (await QsAsync("access secret add pipeline")).Trim();
 

@@ -202,6 +202,12 @@ public sealed class SegmentTests(Node node) : IDisposable
         Assert.Equal("green", (await flags.GetVariantAsync("button", Stop)).Name);
         Assert.Equal("green", (await flags.GetVariantAsync("button", new TargetingContext { UserId = "ada" }, Stop)).Name);
         Assert.Equal("blue", (await flags.GetVariantAsync("button", new TargetingContext { UserId = "bob" }, Stop)).Name);
+
+        await node.PutAsync("painted", ("pay", """
+            {"enabled":true,"variants":[{"name":"no","status_override":"Disabled"}],"allocation":{"group":[{"variant":"no","groups":["segments/staff"]}]}}
+            """));
+        await Eventually.TrueAsync(async () => await flags.IsEnabledAsync("pay", new OwnContext { UserId = "bob" }, Stop), "the flag", Stop);
+        Assert.False(await flags.IsEnabledAsync("pay", new OwnContext { UserId = "ada" }, Stop));
     }
 
     [Fact]
@@ -336,6 +342,8 @@ public sealed class SegmentTests(Node node) : IDisposable
         using var answer = await _http.PostAsJsonAsync($"{node.Url}/flags/{keyspace}/ofrep/v1/evaluate/flags{flag}", new { context }, Stop);
         return (await answer.Content.ReadFromJsonAsync<JsonNode>(Stop))!;
     }
+
+    private sealed class OwnContext : TargetingContext;
 
     private sealed class Ada : ITargetingContextAccessor
     {

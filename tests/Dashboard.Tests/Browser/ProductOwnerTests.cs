@@ -36,7 +36,8 @@ public sealed class ProductOwnerTests(CompanySite company, Browser browser)
     public async Task A_staged_flag_that_is_saved_as_off_is_shown_as_on_until_it_is_switched_off_everywhere()
     {
         await company.QsAsync(
-            "flag on launch sale", "put launch old on", "rollout set launch --ring - --ring hub --bake 1h --timed --quiet 0");
+            "flag on launch sale", "put launch old on", "put launch prod/sale on",
+            "rollout set launch --ring - --ring hub --bake 1h --timed --quiet 0");
         var page = await company.SignInAsync(browser, "bo:release");
         await page.GoAsync("/keyspaces/launch.next/flag/sale");
         await page.SeeAsync("Open as a key");
@@ -50,6 +51,7 @@ public sealed class ProductOwnerTests(CompanySite company, Browser browser)
         await page.ClickAsync("Off everywhere now: sale");
         await page.ClickAsync("Switch it off");
         await page.SeeAsync("Switched off in all rings");
+        await page.SeeAsync("applications can read them as 'sale': prod/sale.");
         await Eventually.TrueAsync(
             async () => (await page.RunAsync("document.activeElement.innerText.startsWith('Switched off')")).GetBoolean(), "the focus on the result",
             TestContext.Current.CancellationToken);

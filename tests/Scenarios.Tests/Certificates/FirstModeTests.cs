@@ -92,7 +92,7 @@ public sealed class FirstModeTests : IAsyncDisposable
     public async Task No_undo_brings_back_an_earlier_mode_or_a_revoked_certificate()
     {
         await StartAsync(isSecured: true);
-        string[] changes = ["access certificates limited", "certificates revoke certificates/checkout.pem"];
+        string[] changes = ["access certificates limited", $"certificates revoke {_directory.Sub("certificates/checkout.pem")}"];
         await SucceedAsync("access certificates all");
         foreach (var change in changes)
         {
