@@ -153,7 +153,7 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         var created = (await flags.GetAsync("segments/testers", ReadOptions.Linearizable, Stop))!.Revision;
         var whileUnused = await PreviewAsync(site, "undo-segment", created);
         await QsAsync("flag on undo-segment inbox");
-        await QsAsync("flag target undo-segment inbox --segment testers");
+        await QsAsync("flag target undo-segment inbox --segment testers --exact");
 
         Assert.Equal(HttpStatusCode.Conflict, await RunAsync(site, "undo-segment", whileUnused));
         var page = await browser.EnterAsync(site, $"/audit?keyspace=undo-segment&undo={created}");
