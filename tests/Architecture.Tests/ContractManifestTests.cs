@@ -11,7 +11,7 @@ namespace Quicksilver.Architecture.Tests;
 /// <summary>
 /// Goal: the wire contract changes only on purpose. Method: everything Orleans puts on the wire, written out by reflection and
 /// compared with the committed manifest. After an intended change run the test with QS_WRITE_GOLDEN=1 and commit the manifest
-/// together with what changed; removing or renumbering a line breaks clients and regions that run the version before.
+/// together with what changed. A line may go only if the last release does not need it, and its id is then retired.
 /// </summary>
 public sealed class ContractManifestTests
 {
@@ -30,6 +30,15 @@ public sealed class ContractManifestTests
 
         Assert.Equal(File.ReadAllText(path), actual);
     }
+
+    /// <summary>The last release may still send these fields, which must not be read as others.</summary>
+    [Theory]
+    [InlineData("qs.ReaderCount", 1u, 2u, 3u, 4u)]
+    [InlineData("qs.ReaderRecord", 9u)]
+    [InlineData("qs.ReaderSummary", 3u)]
+    [InlineData("qs.ReaderTableStatus", 3u)]
+    public void Retired_id_is_not_used_again(string alias, params uint[] retired) =>
+        Assert.Empty(Members(Records().Single(type => AliasOf(type) == alias)).Select(member => member.Id).Intersect(retired));
 
     [Fact]
     public void Everything_on_the_wire_has_an_alias_of_its_own()
@@ -63,7 +72,7 @@ public sealed class ContractManifestTests
 
     private static string Describe()
     {
-        var text = new StringBuilder("# What crosses a process boundary. Lines are added, never changed or removed.\n");
+        var text = new StringBuilder("# What crosses a process boundary. A line never changes, and goes only if the last release does not need it.\n");
         foreach (var type in GrainInterfaces())
         {
             text.Append('\n').Append("grain ").Append(AliasOf(type)).Append(" (").Append(type.Name).Append(")\n");

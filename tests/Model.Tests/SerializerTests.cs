@@ -119,9 +119,9 @@ public sealed class SerializerTests : IDisposable
         },
         Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
-        Readers, Readers.Rings[0], Readers.Rings[0].Failures[0], Hub with { Readers = Readers }, Below with { Readers = Readers },
-        Application, Application.Troubles[0], Readers.Rings[0] with { Applications = [Application] },
-        Application with { StartRevision = 6 }, Readers with { Stranded = ["routes"] },
+        Readers, Readers.Rings[0], Hub with { Readers = Readers }, Below with { Readers = Readers },
+        Application, Application.Troubles[0],
+        Application with { StartRevision = 6 },
         Reader with
         {
             Application = "shop", Prefixes = ["shop/"], Causes = [5], CauseDurations = [TimeSpan.FromSeconds(1)], NamesCauses = true,
@@ -132,7 +132,6 @@ public sealed class SerializerTests : IDisposable
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)), IsOwnRing = true },
         new ReadRequirement { KnowsRings = true }, new WatchRequest(default, Bytes, null, 1, TimeSpan.Zero) { Name = "routes" },
-        new ReaderTableStatus(0, TimeSpan.Zero, true) { Stranded = ["routes"] },
         new AdminCall("hub-0:30000", "qs.IHub/Repair", "0", [new(new byte[] { 1, 2 })]),
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
@@ -163,16 +162,14 @@ public sealed class SerializerTests : IDisposable
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
 
-    private static ReaderSummary Readers => new(
-        [new(Keyspace.Name, 1, new(2), TimeSpan.FromSeconds(3), [new(TimeSpan.FromSeconds(4), true, "name", "problem")])],
-        TimeSpan.FromSeconds(5), true);
+    private static ReaderSummary Readers => new([new(Keyspace.Name, [Application])], TimeSpan.FromSeconds(5), true);
 
     private static ApplicationReaders Application => new(
         "shop", "web", ["shop/"], 3, 2, 7, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2),
         [new(TroubleKind.Crashed, [5], 1, [TimeSpan.FromSeconds(3)], "example")]);
 
     private static ReaderRecord Reader => new(
-        "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4),
+        "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3),
         [TimeSpan.MaxValue]);
 
     private static FailingLoop Failing => new("expiry", "keys stay", TimeSpan.FromSeconds(9), "IOException");

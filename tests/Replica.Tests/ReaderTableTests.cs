@@ -28,24 +28,26 @@ public sealed class ReaderTableTests
     private ReaderSummary Summary() => ReaderTally.Summarize(
         [.. _nodes.Select(node => node.Describe())], _nodes.SelectMany(node => node.List(name => name.Value == Ring)));
 
+    private ApplicationReaders[] Applications() => [.. Summary().Rings.SelectMany(ring => ring.Applications)];
+
     private void Pass(int seconds) => _time.Advance(TimeSpan.FromSeconds(seconds));
 
     /// <param name="reports">Healthy, unhealthy, shutdown or none, each followed by 10 s. Capitals go to the second node.</param>
     [Theory]
     [InlineData("hH", "healthy at 2, quiet for 10")]
-    [InlineData("hU", "healthy at 1, quiet for 20")]
-    [InlineData("huHu", "healthy at 3, quiet for 20")]
+    [InlineData("hU", "healthy at 2, quiet for 20")]
+    [InlineData("huHu", "healthy at 4, quiet for 20")]
     [InlineData("huuH", "healthy at 4, quiet for 10")]
     [InlineData("h...H", "healthy at 5, quiet for 10")]
-    [InlineData("huU", "unhealthy for 20")]
-    [InlineData("huuuuuu", "unhealthy for 60")]
-    [InlineData("uHuuuuuuuu", "unhealthy for 60")]
-    [InlineData("huuS", "unhealthy for 30")]
-    [InlineData("hH..", "silent for 30")]
-    [InlineData("hu..", "silent for 30")]
+    [InlineData("huU", "Unhealthy for 20")]
+    [InlineData("huuuuuu", "Unhealthy for 60")]
+    [InlineData("uHuuuuuuuu", "Unhealthy for 60")]
+    [InlineData("huuS", "Crashed for 30")]
+    [InlineData("hH..", "Lost for 30")]
+    [InlineData("hu..", "Crashed for 30")]
     [InlineData("hS....", "")]
     [InlineData("hus....", "")]
-    [InlineData("uUu....", "")]
+    [InlineData("uUu....", "Lost for 50")]
     public void Reader_is_judged_by_its_reports_to_all_nodes(string reports, string expected)
     {
         foreach (var (i, kind) in reports.Index())
@@ -58,11 +60,11 @@ public sealed class ReaderTableTests
             Pass(10);
         }
 
-        Assert.Equal(expected, Summary().Rings switch
+        Assert.Equal(expected, Applications() switch
         {
-            [] or [{ Healthy: 0, Failures: [] }] => "",
-            [{ Healthy: 1, Failures: [] } ring] => $"healthy at {ring.Revision}, quiet for {ring.QuietFor.TotalSeconds}",
-            [{ Healthy: 0, Failures: [var failure] }] => $"{(failure.IsSilent ? "silent" : "unhealthy")} for {failure.Age.TotalSeconds}",
+            [] => "",
+            [{ Running: 1, Troubles: [] } one] => $"healthy at {one.Revision}, quiet for {one.QuietFor.TotalSeconds}",
+            [{ Witnesses: 0, Troubles: [{ Ages: [var age] } trouble] }] => $"{trouble.Kind} for {age.TotalSeconds}",
             _ => "counted twice",
         });
     }
@@ -106,7 +108,7 @@ public sealed class ReaderTableTests
     public void Application_is_derived_from_the_name(string name, string application)
     {
         Report(name);
-        Assert.Equal(application, Summary().Rings[0].Applications![0].Name);
+        Assert.Equal(application, Applications()[0].Name);
     }
 
     [Fact]
@@ -119,7 +121,7 @@ public sealed class ReaderTableTests
             Report($"{i}@1", principal: "flood");
         }
 
-        Assert.Equal([("shop", 1), ("", 400)], Summary().Rings[0].Applications!.Select(one => (one.Name, one.Running)));
+        Assert.Equal([("shop", 1), ("", 400)], Applications().Select(one => (one.Name, one.Running)));
     }
 
     [Fact]
@@ -128,7 +130,7 @@ public sealed class ReaderTableTests
         var job = new ReaderReport("a", "job", default, IsHealthy: false);
         ReaderReport[] reports = [job with { IsStarting = true }, job with { Causes = ["price"] }, job with { IsShutdown = true }];
         Array.ForEach(reports, report => _nodes[0].Add("", KeyspaceName.Parse(Ring), report));
-        Assert.Equal(TroubleKind.FailedStart, Assert.Single(Summary().Rings[0].Applications![0].Troubles).Kind);
+        Assert.Equal(TroubleKind.FailedStart, Assert.Single(Applications()[0].Troubles).Kind);
     }
 
     [Fact]
@@ -147,11 +149,11 @@ public sealed class ReaderTableTests
         Report("a", principal: "web", revision: 5);
         Report("b", principal: "web", revision: 3);
         Report("a", 's', principal: "other");
-        Assert.Equal((2, 3), (Summary().Rings[0].Healthy, Summary().Rings[0].Revision.Value));
+        Assert.Equal([("web", 1, 5L), ("web", 1, 3L)], Applications().Where(one => one.Running > 0).Select(one => (one.Principal, one.Witnesses, one.Revision)));
     }
 
     [Fact]
-    public void Failures_are_kept_for_an_hour_and_only_the_latest_have_names()
+    public void Failures_are_kept_for_an_hour_and_the_latest_is_the_example()
     {
         for (var i = 0; i < 7; i++)
         {
@@ -160,9 +162,7 @@ public sealed class ReaderTableTests
         }
 
         Pass(3_600);
-        var failures = Summary().Rings[0].Failures;
-        Assert.Equal(["r6", "r5", "r4", "r3", "r2", "", ""], failures.Select(failure => failure.Name));
-        Assert.Equal("bad value", failures[0].Problem);
+        Assert.True(Applications() is [{ Troubles: [{ Ages.Length: 7, Example: "r6 has stopped reporting" or "r6: bad value" }] }]);
         _time.Advance(ReaderTable.RingRetention);
         Assert.Equal(0, _nodes[0].Describe().RingReaders);
     }
@@ -185,7 +185,10 @@ public sealed class ReaderTableTests
         Pass(30);
         Report("running");
         Report("new");
-        Assert.True(Summary() is { IsComplete: true, Rings: [{ Healthy: 2, Failures: [{ Name: "crashed" }] }] });
+        Assert.True(Summary().IsComplete);
+        Assert.Equal(
+            [("crashed", 0, 1), ("new", 1, 0), ("running", 1, 0)],
+            Applications().Select(one => (one.Name, one.Witnesses, one.Troubles.Length)).Order());
     }
 
     [Fact]
@@ -201,13 +204,14 @@ public sealed class ReaderTableTests
     [Fact]
     public void Summary_of_a_region_below_is_bounded()
     {
-        var failures = Enumerable.Repeat(new ReaderFailure(TimeSpan.MaxValue, false, new('\a', 999), null!), 2_000);
+        var applications = Enumerable.Repeat(new ApplicationReaders(new('\a', 999), null!, null!, -1, -1, 0, default, null, null!), 2_000);
         var region = new RegionOverview(RegionName.Parse("eu"), HealthLevel.Ok, "", null, 1, 0, default, null, null, 0, [], [], default)
         {
-            Readers = new([null!, new(KeyspaceName.Parse(Ring), -1, default, default, [null!, .. failures])], default, true),
+            Readers = new([null!, new(KeyspaceName.Parse(Ring), [null!, .. applications])], default, true),
         };
         var readers = ReportCheck.Clean([region], RegionName.Parse("hub"))[0].Readers!;
-        Assert.True(readers is { IsComplete: false, Rings: [{ Healthy: 0, Failures.Length: ReaderTally.MaxFailures }] });
-        Assert.Equal(new string(' ', 500), string.Concat(readers.Rings[0].Failures.Select(failure => failure.Name + failure.Problem)));
+        Assert.True(readers is { IsComplete: false, Rings: [{ Applications.Length: ApplicationTally.MaxApplications }] });
+        var first = readers.Rings[0].Applications[0];
+        Assert.Equal((new string(' ', ReaderReport.MaxNameLength), "", 0), (first.Name, first.Principal, first.Running));
     }
 }

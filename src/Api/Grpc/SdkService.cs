@@ -39,18 +39,6 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         }
     }
 
-    /// <summary>One client has several connections, so it is known by its address and credential.</summary>
-    private static (System.Net.IPAddress?, string?) ClientOf(ServerCallContext context, NodeCaller caller) =>
-        (context.GetHttpContext().Connection.RemoteIpAddress, caller.Credential);
-
-    private void NoteRead(ServerCallContext context, NodeCaller caller, Requirement? asked, uint keyspace, ReadStatus status)
-    {
-        if (asked is not { KnowsRings: true } && status == ReadStatus.Ok)
-        {
-            (node as IReportNode)?.OnReleasedRead(ClientOf(context, caller), new(keyspace));
-        }
-    }
-
     public override async Task<HelloResponse> Hello(HelloRequest request, ServerCallContext context)
     {
         // Not counted: a client that sends too much must not take the node for a dead one.
@@ -71,11 +59,6 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.ResolveAsync(
             KeyspaceName.Parse(request.Name), Require(request.Requirement, caller), context.CancellationToken).ConfigureAwait(false);
-        if (request.Requirement is not { KnowsRings: true } && answer.Status == ReadStatus.Ok)
-        {
-            (node as IReportNode)?.OnReleasedResolve(ClientOf(context, caller), request.Name);
-        }
-
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -110,7 +93,6 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -136,7 +118,6 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             },
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -160,7 +141,6 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name, WithAuthors = request.WithAuthors,
             }).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         if (answer.Staleness == Staleness.NotReady)
         {
             UnreadyWatch.CloseConnection(context.GetHttpContext());

@@ -13,13 +13,6 @@ internal interface IReportNode
 
     /// <summary>A rollout judges a change by the readers of its rings, and compares them with the readers of the other copies.</summary>
     (bool IsStaged, bool IsRing) StagingOf(KeyspaceId keyspace);
-
-    /// <summary>A .NET client that can neither report nor follow its ring looks a name up.</summary>
-    /// <param name="client">Equal for all its calls.</param>
-    void OnReleasedResolve(object client, string name);
-
-    /// <summary>Such a client has read or watched a keyspace.</summary>
-    void OnReleasedRead(object client, KeyspaceId keyspace);
 }
 
 /// <summary><c>POST /v1/KEYSPACE:report</c></summary>

@@ -141,7 +141,6 @@ internal static class SetCommand
         }
 
         await StagingCheck.WarnOfWritersAsync(run, name);
-        await StrandedReaders.WarnAsync(run, name);
         return ExitCodes.Ok;
     }
 

@@ -11,6 +11,7 @@ namespace Quicksilver.Contracts;
 /// <param name="Age">Of its last report.</param>
 /// <param name="HealthyAge">Of its last healthy report; null if there was none.</param>
 /// <param name="UnhealthyAges">Of the unhealthy reports since then: the first and the last two, the oldest first.</param>
+/// <remarks>The id 9 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.ReaderRecord")]
 internal sealed record ReaderRecord(
     [property: Id(0)] string Principal,
@@ -22,15 +23,14 @@ internal sealed record ReaderRecord(
     [property: Id(6)] bool IsShutDown,
     [property: Id(7)] TimeSpan Age,
     [property: Id(8)] TimeSpan? HealthyAge,
-    [property: Id(9)] Revision HealthyRevision,
     [property: Id(10)] TimeSpan[] UnhealthyAges)
 {
     /// <summary>A reader that has not reported for this long, and has not shut down, is silent.</summary>
     public static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Null from a node of version 0.3.</summary>
+    /// <inheritdoc cref="ReaderReport.Application"/>
     [Id(11)]
-    public string? Application { get; init; }
+    public string Application { get; init; } = "";
 
     /// <summary>Of the keys that it reads; null for all.</summary>
     [Id(12)]
@@ -86,11 +86,9 @@ internal sealed record ReaderRecord(
 internal sealed record ReaderTableStatus(
     [property: Id(0)] int RingReaders, [property: Id(1)] TimeSpan CollectedFor, [property: Id(2)] bool IsComplete)
 {
-    /// <summary>The staged keyspaces of which a client that cannot follow its ring has lately read another copy.</summary>
-    [Id(3)]
-    public string[]? Stranded { get; init; }
+    // The id 3 is retired.
 
-    /// <summary>True if <see cref="IReadersGrain.Operations"/> has something to say. Nodes of version 0.5 lack that method.</summary>
+    /// <summary>True if <see cref="IReadersGrain.Operations"/> has something to say.</summary>
     [Id(4)]
     public bool HasOperations { get; init; }
 }
@@ -102,7 +100,7 @@ internal sealed record LatestChange([property: Id(0)] KeyspaceName Keyspace, [pr
 [GenerateSerializer, Immutable, Alias("qs.ReadersAnswer")]
 internal sealed record ReadersAnswer([property: Id(0)] ReaderRecord[] Readers, [property: Id(1)] LatestChange[] Changes);
 
-/// <summary>The readers that report to one node (key: the node id). Only nodes with <see cref="NodeStatus.Readers"/> have it.</summary>
+/// <summary>The readers that report to one node (key: the node id).</summary>
 [Alias("qs.IReaders")]
 internal interface IReadersGrain : IGrainWithStringKey, IExternalContract
 {

@@ -181,12 +181,6 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
             : default;
     }
 
-    /// <inheritdoc/>
-    public void OnReleasedResolve(object client, string name) => _engines.Node.Released.OnResolve(client, name);
-
-    /// <inheritdoc/>
-    public void OnReleasedRead(object client, KeyspaceId keyspace) => _engines.Node.Released.OnRead(client, keyspace);
-
     /// <summary>The client in this process would retry until its deadline, while the caller could use another node.</summary>
     private void ThrowIfCannotRead()
     {

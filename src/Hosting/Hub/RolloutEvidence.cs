@@ -24,19 +24,8 @@ internal static class RolloutEvidence
         region, now - (long)age.TotalMilliseconds, isWhole && readers is { IsComplete: true }, revision.Value,
         readers?.CollectedFor ?? TimeSpan.Zero, [.. (readers?.Rings ?? []).Select(Of)])
     {
-        Stranded = readers?.Stranded ?? [],
         Operations = readers?.Operations,
     };
 
-    private static RingReaders Of(ReaderCount ring) => new(ring.Keyspace.Value, ring.Applications ?? [AsOne(ring)]);
-
-    /// <summary>Nodes of version 0.3 count all readers of a ring together.</summary>
-    private static ApplicationReaders AsOne(ReaderCount ring) => new(
-        "", "", [], ring.Healthy, ring.Healthy, ring.Healthy > 0 ? ring.Revision.Value : long.MaxValue, ring.QuietFor, null,
-        [.. ring.Failures.GroupBy(failure => failure.IsSilent).Select(all => new ReaderTrouble(
-            all.Key ? TroubleKind.Lost : TroubleKind.Crashed, [all.Key ? ReaderTrouble.Silence : 1], all.Count(),
-            [.. all.Select(failure => failure.Age)], Describe(all.First())))]);
-
-    private static string Describe(ReaderFailure failure) =>
-        failure.Name.Length == 0 ? "" : failure.Name + (failure.IsSilent ? " has stopped reporting" : $": {failure.Problem}");
+    private static RingReaders Of(ReaderCount ring) => new(ring.Keyspace.Value, ring.Applications);
 }

@@ -52,9 +52,6 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// <summary>Stands for the hub among the regions.</summary>
     public const string Hub = "hub";
 
-    /// <summary>Stands for the clients that cannot follow their ring, in <see cref="Ignored"/>.</summary>
-    public const string OldClients = "old-clients";
-
     /// <summary>What the <see cref="ApprovedRing"/> waits for after its bake.</summary>
     public const string Approval = "an approval";
 
@@ -89,7 +86,7 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 
     /// <summary>
     /// True if a collapse takes a change back, and other evidence of harm makes it wait for an order. In an order, null keeps the present
-    /// value, so that an older <c>qs</c> does not remove it.
+    /// value.
     /// </summary>
     public bool? IsStrict { get; init; }
 
@@ -267,7 +264,7 @@ internal sealed record RolloutState
     /// <summary>Why the keyspace is held. Null while a change that its writers have corrected is taken back.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Null unless the gate or an abort has caused the hold, and if an older leader has written the state.</summary>
+    /// <summary>Null unless the gate or an abort has caused the hold. A stored state may lack it even then.</summary>
     public HoldCause? Cause { get; init; }
 
     /// <summary>What keeps the bake from running; null while it runs.</summary>
@@ -286,7 +283,7 @@ internal sealed record RolloutState
     [JsonIgnore]
     public int Ring => Steps.Count;
 
-    /// <summary>True if a revert ends the hold. In a state of version 0.3, only the reason shows that.</summary>
+    /// <summary>True if a revert ends the hold. If a stored state lacks <see cref="Rejected"/>, only the reason shows that.</summary>
     [JsonIgnore]
     public bool IsHeldByGate => Reason is not null && (Rejected is not null || KnownTexts.IsHoldOfGate(Reason));
 

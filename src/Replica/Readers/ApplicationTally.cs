@@ -121,7 +121,7 @@ internal static class ApplicationTally
         {
             ReaderHealth.Crashed => new(last.IsStarting || isStart ? TroubleKind.FailedStart : TroubleKind.Crashed, causes, age, reader),
 
-            // Packages of version 0.3 report a crash as one last problem.
+            // A program that reports by itself may report a crash as one last problem.
             ReaderHealth.Silent when wasBetter && age <= last.Age => new(TroubleKind.Crashed, causes, age, reader),
             ReaderHealth.Silent => new(TroubleKind.Lost, Silence, last.Age, reader),
 

@@ -30,7 +30,6 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
     // The ages of a stored record are relative to its last report.
     private readonly Dictionary<(string Principal, string Id), Stored> _ofRings = [];
     private readonly Dictionary<(string Principal, string Id), Stored> _others = [];
-    private readonly Dictionary<string, long> _stranded = [];
     private long _startedAt = time.GetTimestamp();
     private long? _sweptAt;
     private long? _evictedAt;
@@ -72,7 +71,10 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             // Its health with another keyspace says nothing about this one.
             var before = isKnown && known.Record.Keyspace == keyspace
                 ? Aged(known)
-                : new(principal, report.Id, "", keyspace, default, "", false, default, null, default, []);
+                : new(principal, report.Id, "", keyspace, default, "", false, default, null, [])
+                {
+                    Application = Reader.ApplicationOf(report.Name),
+                };
             record = After(before, report);
             (isRing ? _ofRings : _others)[key] = new(record, time.GetTimestamp());
         }
@@ -83,15 +85,6 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         }
     }
 
-    /// <summary>A client that cannot follow its ring has read another copy of a staged keyspace. It is remembered for a minute.</summary>
-    public void NoteStranded(string staged)
-    {
-        lock (_gate)
-        {
-            _stranded[staged] = time.GetTimestamp();
-        }
-    }
-
     private static ReaderRecord After(ReaderRecord before, ReaderReport report)
     {
         var record = before with
@@ -99,8 +92,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             Name = ReportCheck.Clean(report.Name, ReaderReport.MaxNameLength), Revision = report.Cursor.Position.Revision,
             IsShutDown = report is { IsShutdown: true, IsCrashed: false }, Age = TimeSpan.Zero,
             Application = ReportCheck.Clean(
-                report.Application.Length > 0 ? report.Application : before.Application ?? Reader.ApplicationOf(report.Name),
-                ReaderReport.MaxNameLength),
+                report.Application.Length > 0 ? report.Application : before.Application, ReaderReport.MaxNameLength),
             Prefixes = ApplicationTally.Bound(report.Prefixes), StartAge = before.StartAge ?? (report.IsStarting ? TimeSpan.Zero : null),
             StartRevision = before.StartAge is null ? report.Cursor.Position.Revision : before.StartRevision,
             IsStarting = report.IsStarting, IsCrashed = report.IsCrashed, Unused = UnusedTally.Bound(report.Unused),
@@ -121,7 +113,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         {
             return record with
             {
-                HealthyAge = TimeSpan.Zero, HealthyRevision = record.Revision, UnhealthyAges = [], Problem = "", Causes = null,
+                HealthyAge = TimeSpan.Zero, UnhealthyAges = [], Problem = "", Causes = null,
                 CauseDurations = null, Reasons = ReaderReasons.None,
             };
         }
@@ -181,9 +173,6 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             return new(_ofRings.Count, collectedFor, IsOlder(_rejectedAt, ReaderRecord.SilenceLimit))
             {
                 HasOperations = !Operations.IsEmpty,
-                Stranded = _stranded.Count == 0
-                    ? null
-                    : [.. _stranded.Where(pair => !IsOlder(pair.Value, TimeSpan.FromMinutes(1))).Select(pair => pair.Key)],
             };
         }
     }

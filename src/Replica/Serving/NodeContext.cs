@@ -38,8 +38,6 @@ public sealed record NodeContext(
 
     internal NodeRings Rings => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
-    internal ReleasedClients Released => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
-
     /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>
     internal ValueResolver? Values { get; init; }
 

@@ -5,7 +5,7 @@ namespace Quicksilver.Sequencing;
 /// <summary>What the leader knows of one keyspace, from one View. Times are log times in milliseconds.</summary>
 internal sealed record RolloutFacts(RolloutState State, long Now, string History, long Revision, IStagedCopies Copies)
 {
-    /// <summary>True if the history began with a restore a few minutes ago. Not every state of version 0.3 names its history.</summary>
+    /// <summary>True if the history began with a restore a few minutes ago. Not every stored state names its history.</summary>
     public bool IsJustRestored { get; init; }
 
     public int FeatureLevel { get; init; } = FeatureLevels.RolloutLists;
@@ -43,9 +43,6 @@ internal sealed record RegionEvidence(
 {
     /// <summary>After this time, a node has had a report from each reader that runs.</summary>
     public const long SilenceMilliseconds = 30_000;
-
-    /// <summary>The staged keyspaces that have a reader which cannot follow its ring.</summary>
-    public IReadOnlyList<string> Stranded { get; init; } = [];
 
     /// <summary>Null if a node of version 0.5 has made the report.</summary>
     public IReadOnlyList<ApplicationOperations>? Operations { get; init; }

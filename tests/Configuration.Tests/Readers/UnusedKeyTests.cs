@@ -63,7 +63,7 @@ public sealed class UnusedKeyTests(SharedCluster shared)
         var hub = shared.Cluster[await shared.Cluster.LeaderAsync(Stop)].Services.GetRequiredService<IGrainFactory>();
         await Eventually.TrueAsync(
             async () => (await hub.GetGrain<IOverviewGrain>(0).Look()).Regions.SelectMany(region => region.Readers?.Rings ?? [])
-                .Where(one => one.Keyspace.Value == "launch.ring1").SelectMany(one => one.Applications!)
+                .Where(one => one.Keyspace.Value == "launch.ring1").SelectMany(one => one.Applications)
                 .Any(one => one.Unused?.Single() == new UnusedKey("sale", Launch.ToUnixTimeMilliseconds())),
             "the schedule at the hub", Stop);
         Assert.Matches("warning: 'sale'.*no ring.*same moment.*qs flag on launch.next sale", said);

@@ -11,7 +11,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
-/// Goal: clients and embedded replicas report what they can vouch for, and a node notices those that cannot. Method: hosts with a short
+/// Goal: clients and embedded replicas report what they can vouch for. Method: hosts with a short
 /// period of reports, and the table of their node.
 /// </summary>
 [Collection(nameof(RingReaders))]
@@ -65,7 +65,7 @@ public sealed class ClientReportTests(SharedCluster shared)
         health = HealthStatus.Healthy;
         await QsAsync($"put {kind}.next a 2", $"rollout push {kind} a");
         var pushed = Cluster["eu"].Status.Position.Revision;
-        await UntilAsync(kind, reader => reader.Problem == "" && reader.HealthyRevision >= pushed);
+        await UntilAsync(kind, reader => reader.Problem == "" && reader.Revision >= pushed);
         await host.StopAsync(Stop);
         await UntilAsync(kind, reader => reader.IsShutDown);
     }
@@ -99,35 +99,6 @@ public sealed class ClientReportTests(SharedCluster shared)
 
         keyspace.Reject("a", ((Change.Put)changed.Changes[0]).Entry, "It is even.");
         await UntilAsync("slow", reader => reader.Problem != "" && reader.Revision >= changed.Revision);
-    }
-
-    /// <summary>The calls are those of version 0.3.</summary>
-    [Theory]
-    [InlineData("grains")]
-    [InlineData("http")]
-    public async Task Node_notices_a_released_client_outside_its_ring_unless_it_asked_for_that_copy(string kind)
-    {
-        var name = $"old-{kind}";
-        await QsAsync($"keyspace create {name}");
-        using var host = await StartAsync(kind, "", () => HealthStatus.Healthy);
-        var client = (QuicksilverClient)host.Services.GetRequiredService<IQuicksilverClient>();
-        var stable = (await client.Catalog.FindAsync(name, cancellation: Stop))!;
-        var (node, released) = (client.Connection!.Node, new ReadRequirement(ReadConsistency.Eventual, default, default, false));
-        await QsAsync($"rollout set {name} --ring eu --ring us");
-
-        await client.Keyspace($"{name}.stable").GetAsync("a", cancellation: Stop);
-        foreach (var asked in new[] { name, $"{name}.next", $"{name}.ring2" })
-        {
-            Assert.False(await IsStrandedAsync((await node.ResolveAsync(KeyspaceName.Parse(asked), released, Stop)).Keyspace!), asked);
-        }
-
-        Assert.True(await IsStrandedAsync(stable));
-
-        async Task<bool> IsStrandedAsync(KeyspaceInfo copy)
-        {
-            await node.GetManyAsync(KeyspaceClient.ShardOf(copy, "a"), new(released, ReadBlocks.PackKeys(["a"])), Stop);
-            return Table.Describe().Stranded?.Contains(name) == true;
-        }
     }
 
     /// <summary>The embedded replica is in another region than its upstream.</summary>

@@ -38,7 +38,8 @@ public sealed class ReaderSurveyTests
         async Task<ReaderSummary?> OfEuAsync() =>
             Array.Find((await hub.Look()).Regions, region => region is { Region.Value: "eu", Nodes: 2 })?.Readers;
         await Eventually.TrueAsync(
-            async () => await OfEuAsync() is { IsComplete: true, Rings: [{ Healthy: 1, Failures: [{ Name: "b", IsSilent: false }] }] },
+            async () => await OfEuAsync() is { IsComplete: true, Rings: [var ring] } && ring.Applications.OrderBy(one => one.Name).ToArray()
+                is [{ Name: "a", Witnesses: 1, Troubles: [] }, { Name: "b", Troubles: [{ Kind: TroubleKind.Unhealthy }] }],
             "the readers of eu", Stop);
         Assert.True((await hub.Look()).Hub!.Readers is { IsComplete: true, Rings: [] });
 

@@ -102,14 +102,6 @@ public sealed class RolloutGateTests
         Assert.Equal(Outcome.Bake, Judge(Gate(Plan with { Required = ["shop"] }), 40, Canary(40)));
     }
 
-    [Fact]
-    public void Nothing_vouches_for_a_client_that_cannot_follow_its_ring()
-    {
-        var evidence = Canary(0) with { Stranded = ["routes"] };
-        Assert.Equal(Outcome.Wait, Judge(Gate(), 0, evidence));
-        Assert.Equal(Outcome.Bake, Judge(Gate(Plan with { Ignored = [RolloutPlan.OldClients] }), 0, evidence));
-    }
-
     private static RolloutGate Gate(RolloutPlan? plan = null, int rings = 1) =>
         new("routes", new() { Plan = plan ?? Plan, Steps = [.. Enumerable.Repeat(new RingStep(Began, Revision), rings)] }, _ => true);
 

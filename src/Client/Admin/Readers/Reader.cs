@@ -23,7 +23,7 @@ internal sealed record Reader(ReaderRecord Last, ReaderRecord? LastHealthy, Time
     /// <summary>Nodes answer at slightly different times, so the report just before a shutdown can seem to be later by this much.</summary>
     private static readonly TimeSpan MaxSkew = TimeSpan.FromSeconds(2);
 
-    public string Application => Last.Application ?? ApplicationOf(Last.Name);
+    public string Application => Last.Application;
 
     /// <summary>The record with its first report, if it was seen to start.</summary>
     public ReaderRecord? First { get; private init; }

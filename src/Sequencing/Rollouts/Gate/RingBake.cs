@@ -25,7 +25,6 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     private long? _since;
     private bool _hasWitness;
-    private string? _strandedIn;
 
     public List<FailedStart> FailedStarts { get; } =
         [.. state.FailedStarts.Where(one => one.Ring == ring && state.Plan!.Counts(one.Application))];
@@ -46,7 +45,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     public void Observe(IReadOnlyList<RegionEvidence> evidence, long now)
     {
-        (_hasWitness, _strandedIn) = (false, null);
+        _hasWitness = false;
         var observed = evidence.Where(region => Observe(region, now)).Select(region => region.Region).ToHashSet();
         _regions.Keys.Where(region => !observed.Contains(region)).ToList().ForEach(retired => _regions.Remove(retired));
 
@@ -150,7 +149,6 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
         Remember(region.Region, bake.VanishedStart, region.NodeStartedAt);
         _hasWitness |= !bake.IsDark && readers.Exists(one => one.Witnesses > 0);
-        _strandedIn ??= isMember && region.Stranded.Contains(name) ? region.Region : null;
         return true;
     }
 
@@ -181,18 +179,13 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     private string? MissingWitness(List<RegionBake> regions)
     {
-        if (_strandedIn is not null && !_plan.IsTimed && _plan.Counts(RolloutPlan.OldClients))
-        {
-            return $"a restart or upgrade of an application in region {_strandedIn}, whose old client does not read its ring";
-        }
-
         var seen = regions.Where(region => !region.IsDark).SelectMany(region => region.Findings).ToLookup(one => one.Name);
         if (_plan.Required?.FirstOrDefault(required => !seen[required].Any(one => one.Witnesses > 0)) is { } absent)
         {
             return $"a healthy report of {absent} in ring {ring}, which is required";
         }
 
-        // Nodes of version 0.3 do not say which applications run.
+        // A region with too many applications counts some of them together, without a name.
         foreach (var application in _baselines.Where(_ => !seen.Contains("")))
         {
             var isExpected = application.Any(one => one.IsKept) || regions.Exists(region => region.Expected.ContainsKey(application.Key));

@@ -32,8 +32,8 @@ internal sealed class Fleet : TimeProvider
             Pick(0, 5, 5, 5, 20));
         for (var (i, count) = (0, random.Next(1, 4)); i < count; i++)
         {
-            var kind = Pick(ReaderKind.Settings, ReaderKind.Settings, ReaderKind.Client, ReaderKind.Released, ReaderKind.Probe);
-            var hasOldProblem = random.Next(8) == 0 && (kind <= ReaderKind.Client || (kind == ReaderKind.Released && i > 0));
+            var kind = Pick(ReaderKind.Settings, ReaderKind.Settings, ReaderKind.Client, ReaderKind.Own, ReaderKind.Probe);
+            var hasOldProblem = random.Next(8) == 0 && (kind <= ReaderKind.Client || (kind == ReaderKind.Own && i > 0));
             Applications.Add(new($"{(char)('a' + i)}", kind, Pick<int?>(10_000, 10_000, 60_000, null), Pick(0, 0, 20_000), hasOldProblem));
         }
 

@@ -11,8 +11,8 @@ internal enum ReaderKind
     /// <summary>The .NET client and the embedded replica: they name no prefixes.</summary>
     Client,
 
-    /// <summary>The packages of version 0.3, and programs that report by themselves: only a text, and nothing before the start.</summary>
-    Released,
+    /// <summary>Programs that report by themselves: only a text, and nothing before the start.</summary>
+    Own,
 
     /// <summary>It outlives the program beside it, and knows only whether that works.</summary>
     Probe,
