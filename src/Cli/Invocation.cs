@@ -163,14 +163,6 @@ internal sealed class Invocation : IAsyncDisposable
         });
     }
 
-    /// <summary>Chooses the wording of a text for standard output.</summary>
-    /// <param name="plain">For a person at a terminal. It may change in any release.</param>
-    /// <param name="released">For a pipe or a file. Invariant: it never changes, because scripts read it.</param>
-    public string ForOutput(string plain, string released) => Around.OutputIsSeen ? plain : released;
-
-    /// <summary>As <see cref="ForOutput"/>, for standard error, which is redirected separately.</summary>
-    public string ForErrors(string plain, string released) => Around.ErrorsAreSeen ? plain : released;
-
     /// <summary>Writes one line for people. Its control characters are escaped in a file or a pipe too, which may be the log of a job.</summary>
     public void WriteLine(string line) => WriteLines(Terminal.Line(line));
 

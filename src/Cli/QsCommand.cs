@@ -330,9 +330,7 @@ public static class QsCommand
         // The advice of the exception is for programs.
         var takesId = parsed.CommandResult.Command.Options.Any(static option => option.Name == ValueCommands.OperationIdName);
         var advice = takesId ? $"Run the same command again with {ValueCommands.OperationIdName} {id}."
-            : invocation.Resumption ?? invocation.ForErrors(
-                plain: "Check whether the change was made before you run the command again.",
-                released: "Look what is there, then run the command again.");
+            : invocation.Resumption ?? "Check whether the change was made before you run the command again.";
         Complain(invocation, KnownTexts.ReplaceRetryAdvice(message, id.ToString(), advice));
         if (takesId && code == ExitCodes.Unknown)
         {

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;
 
-/// <summary>Goal: the summaries at a terminal stay true if something went wrong. Method: results that a healthy node does not give.</summary>
+/// <summary>Goal: the summaries stay true if something went wrong. Method: results that a healthy node does not give.</summary>
 public sealed class SummaryWordingTests
 {
     [Fact]

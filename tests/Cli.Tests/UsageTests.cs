@@ -154,7 +154,7 @@ public sealed class UsageTests
         var (_, said) = await Interrupt(json: false, uncertain);
         Assert.Contains($"--operation-id {id}", said, StringComparison.Ordinal);
         (_, said) = await Interrupt(json: false, uncertain, takesId: false);
-        Assert.Contains("Look what is there", said, StringComparison.Ordinal);
+        Assert.Contains("Check whether the change was made", said, StringComparison.Ordinal);
         Assert.DoesNotContain(id, said, StringComparison.Ordinal);
     }
 

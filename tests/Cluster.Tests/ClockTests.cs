@@ -117,7 +117,7 @@ public sealed class ClockTests
         await Task.WhenAll(load);
         cluster.Start(leader);
         await cluster.ReadyAsync(Stop);
-        Assert.Contains("is right", (await cluster.HubAsync(leader, hubs, Stop, "correct-time")).Said, StringComparison.Ordinal);
+        Assert.Contains("needs no correction", (await cluster.HubAsync(leader, hubs, Stop, "correct-time")).Said, StringComparison.Ordinal);
         var left = (await keyspace.GetAsync("long", cancellation: Stop))!.ExpiresAt!.Value - TimeProvider.System.GetUtcNow();
         Assert.InRange(left.TotalMinutes, 50, 60);
         await cluster.EqualAsync(Stop);

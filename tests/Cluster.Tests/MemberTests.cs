@@ -33,7 +33,7 @@ public sealed class MemberTests
         await ProgressAsync(50);
 
         // The leadership goes to anybody else, and then to a member that is named.
-        var second = (await QsAsync(0, " leads.", "transfer")).Split(' ')[0];
+        var second = (await QsAsync(0, " is the leader.", "transfer")).Split(' ')[0];
         var first = cluster.Nodes.Hubs.First(hub => hub != second);
         await QsAsync(0, $"{{\"node\":\"{first}\",\"step\":\"leads\"}}", "transfer", "--to", first, "--json");
         await ProgressAsync(50);

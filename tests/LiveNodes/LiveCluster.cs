@@ -334,16 +334,11 @@ public sealed record QsRun(int ExitCode, byte[] OutputBytes, string Errors)
 {
     public string Output => Encoding.UTF8.GetString(OutputBytes);
 
-    public static Task<QsRun> StartAsync(params string[] args) => RunAsync(args, width: null);
-
-    /// <summary>Runs it as if standard output were a terminal, which is what the guides show.</summary>
-    public static Task<QsRun> AtTerminalAsync(params string[] args) => RunAsync(args, width: 200);
-
-    private static async Task<QsRun> RunAsync(string[] args, int? width)
+    public static async Task<QsRun> StartAsync(params string[] args)
     {
         using var output = new MemoryStream();
         await using var errors = new StringWriter();
-        var code = await QsCommand.RunAsync(args, new Surroundings(output, errors) { Width = width });
+        var code = await QsCommand.RunAsync(args, new Surroundings(output, errors));
         return new(code, output.ToArray(), errors.ToString());
     }
 }

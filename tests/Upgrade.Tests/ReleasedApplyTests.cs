@@ -40,7 +40,7 @@ public sealed class ReleasedApplyTests
 
         void Write(string name, string text) => File.WriteAllText(Path.Combine(files, name), text);
 
-        async Task<string> ApplyAsync(string input) => (await QsAsync($"apply {input} --keys-only")).Split("plan ")[0];
+        async Task<string> ApplyAsync(string input) => (await QsAsync($"apply {input} --keys-only")).Split("Plan ")[0];
 
         async Task<string> QsAsync(string line)
         {

@@ -7,6 +7,7 @@ namespace Quicksilver.Upgrade.Tests;
 /// <summary>
 /// Goal: the commands that the last release documented give the same results today. Method: the commands for data in its manual run
 /// in their order with the released qs and nodes, and with today's. Exit codes and output must be equal.
+/// A command that ends with a message runs with <c>--json</c>, because the words of a message may change.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed partial class ReleasedManualTests
@@ -72,8 +73,9 @@ public sealed partial class ReleasedManualTests
 
     private static async Task<(int Code, string Output)> RunAsync(string qs, DevelopmentProcess cluster, string command)
     {
+        var json = CommandWithMessage().IsMatch(command) && !command.Contains("--json", StringComparison.Ordinal) ? " --json" : "";
         await using var process = ChildProcess.StartFile(
-            "bash", ["-c", $"qs() {{ \"$0\" --gateway {cluster.Gateway("hub")} --timeout 60 \"$@\"; }}; {command}", qs],
+            "bash", ["-c", $"qs() {{ \"$0\" --gateway {cluster.Gateway("hub")} --timeout 60 \"$@\"{json}; }}; {command}", qs],
             directory: cluster.Directory.Path);
         process.Input.Close();
         var code = await process.WaitAsync(Stop);
@@ -83,6 +85,9 @@ public sealed partial class ReleasedManualTests
     /// <summary>The other commands need further machines, an issuer or running applications.</summary>
     [GeneratedRegex(@"^qs (keyspace|put|get|delete|scan|flag|guard|history|undo|export|import|plan|apply|audit|readers|rollout (set|off)) ")]
     private static partial Regex CommandForData();
+
+    [GeneratedRegex(@"^qs (keyspace (size|undelete)|undo|export|import|plan|apply) ")]
+    private static partial Regex CommandWithMessage();
 
     [GeneratedRegex(@" (--gateway|-g)[ =]\S+")]
     private static partial Regex Gateway();

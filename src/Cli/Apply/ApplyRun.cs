@@ -222,9 +222,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
         if (await PlanGuards.CheckAsync(run, keyspace, plan, request.OverridesGuard) is [_, ..] violations)
         {
-            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : run.ForErrors(
-                plain: "If you intend this change, add --override-guard.",
-                released: "If it is meant, add --override-guard.");
+            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : "If you intend this change, add --override-guard.";
             return new(ExitCodes.Guarded, "refused", violations, advice);
         }
 
@@ -248,12 +246,11 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return ExitCodes.Ok;
         }
 
-        var end = run.ForOutput(plain: writer.CommittedKeys > 0 ? "partly applied" : "rejected", released: "rejected");
+        var end = writer.CommittedKeys > 0 ? "partly applied" : "rejected";
         printer.PrintOutcome("conditionFailed", end, writer.Revision);
-        var partial = run.ForErrors(
-            plain: $"Only {English.Count(writer.CommittedKeys, "key was", "keys were")} applied",
-            released: $"{writer.CommittedKeys} keys were applied, the rest was not");
-        var done = writer.CommittedKeys > 0 ? partial : "Nothing was changed";
+        var done = writer.CommittedKeys > 0
+            ? $"Only {English.Count(writer.CommittedKeys, "key was", "keys were")} applied"
+            : "Nothing was changed";
         await run.Errors.WriteLineAsync($"qs: '{changed}' was written while the command ran. {done}. Run it again.");
         return ExitCodes.ConditionFailed;
     }

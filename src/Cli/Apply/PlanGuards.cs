@@ -34,9 +34,7 @@ internal static class PlanGuards
         var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
         if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
         {
-            violations.Add(run.ForErrors(
-                plain: $"the guard 'deletes' rejects the deletion of {English.Count(deletes, "key")}.",
-                released: $"the guard 'deletes' rejects the deletion of {deletes} keys."));
+            violations.Add($"the guard 'deletes' rejects the deletion of {English.Count(deletes, "key")}.");
         }
         else if (verdict == GuardVerdict.Uncounted)
         {

@@ -37,21 +37,18 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
         }
     }
 
-    /// <summary>The last line.</summary>
+    /// <summary>The last line. Workflows read the number after its word "revision".</summary>
     /// <param name="outcome">For scripts.</param>
     /// <param name="text">For people.</param>
     public void PrintOutcome(string outcome, string text, Revision revision)
     {
-        var counts = Enum.GetValues<ApplyAction>().Select(action => (Name: NameOf(action), Keys: plan.Count(action))).ToList();
         if (!run.Json)
         {
-            var some = string.Concat(counts.Where(count => count.Keys > 0).Select(count => $"{count.Keys} {count.Name}, "));
-            run.WriteLine(run.ForOutput(
-                plain: $"Plan {plan.Id}: {DescribeCounts()}. {English.Sentence(text)}",
-                released: $"plan {plan.Id}: {some}{plan.Unchanged} unchanged; {text}"));
+            run.WriteLine($"Plan {plan.Id}: {DescribeCounts()}. {English.Sentence(text)}");
             return;
         }
 
+        var counts = Enum.GetValues<ApplyAction>().Select(action => (Name: NameOf(action), Keys: plan.Count(action))).ToList();
         run.WriteJson(json =>
         {
             json.WriteString("outcome", outcome);

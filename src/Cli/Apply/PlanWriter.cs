@@ -33,11 +33,11 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
             }
             catch (QuicksilverException e) when (CommittedKeys > 0)
             {
-                throw StoppedBy(run, e);
+                throw StoppedBy(e);
             }
             catch (OperationCanceledException e) when (CommittedKeys > 0)
             {
-                throw StoppedBy(run, e.InnerException as QuicksilverException ?? new(QuicksilverErrorCode.Unavailable, "It was interrupted."));
+                throw StoppedBy(e.InnerException as QuicksilverException ?? new(QuicksilverErrorCode.Unavailable, "It was interrupted."));
             }
 
             if (result.Status == CommitStatus.ConditionFailed)
@@ -85,12 +85,10 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
     private byte[] MarkOf(byte[] value, bool isRenamed) =>
         new ApplyMark(plan.Claim.Owner, ApplyMark.HashOf(value)) { Input = plan.Claim.Input, IsRenamed = isRenamed }.ToMetadata(note);
 
-    private QuicksilverException StoppedBy(Invocation run, QuicksilverException e) => new(
+    private QuicksilverException StoppedBy(QuicksilverException e) => new(
         e.Code,
-        run.ForErrors(
-            plain: $"The command stopped after {English.Count(CommittedKeys, "key")}, at revision {Revision}. "
-                + "Plan and apply again for the rest. ",
-            released: $"It stopped after {CommittedKeys} keys, at revision {Revision}. Plan and apply again for the rest. ")
+        $"The command stopped after {English.Count(CommittedKeys, "key")}, at revision {Revision}. "
+            + "Plan and apply again for the rest. "
             + KnownTexts.ReplaceNothingChanged(e.Message, "Nothing more was changed"),
         e.Outcome == WriteOutcome.Unknown ? WriteOutcome.Unknown : WriteOutcome.Committed, e)
     {

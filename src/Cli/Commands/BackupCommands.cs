@@ -17,9 +17,8 @@ internal static class BackupCommands
         + "backup needs a place of its own. Credentials files name the cluster: issue new ones with 'qs access key'. "
         + "Secrets work in both clusters.";
 
-    private static string AboutReplacement(Invocation run) => run.ForOutput(
-        plain: "This hub replaces the original hub, which stops accepting writes when it learns of the restore. For a test, use --copy.",
-        released: "This hub replaces the one that was backed up: that one takes no writes once it hears of the restore. For a test, use --copy.");
+    private const string AboutReplacement =
+        "This hub replaces the original hub, which stops accepting writes when it learns of the restore. For a test, use --copy.";
 
     public static Command Backup(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -241,15 +240,14 @@ internal static class BackupCommands
                 }
                 else
                 {
-                    foreach (var line in RestoredLayoutReport.Lines(access).Append(access.IsCopy ? AboutCopy : AboutReplacement(run)))
+                    foreach (var line in RestoredLayoutReport.Lines(access).Append(access.IsCopy ? AboutCopy : AboutReplacement))
                     {
                         run.WriteLine(line);
                     }
 
-                    run.WriteLine(run.ForOutput(
-                        plain: $"Prepared the restore of revision {done.Revision} ({Text(done.Time)}). "
-                            + "To finish it, start a hub node with this data directory.",
-                        released: $"prepared revision {done.Revision} ({Text(done.Time)}). Start the hub node that has this data directory."));
+                    run.WriteLine(
+                        $"Prepared the restore of revision {done.Revision} ({Text(done.Time)}). "
+                            + "To finish it, start a hub node with this data directory.");
                 }
 
                 return ExitCodes.Ok;

@@ -96,9 +96,7 @@ internal static class DeleteCommand
 
         await run.Errors.WriteLineAsync(count > Limits.MaxPrefixRows
             ? $"qs: more than {Limits.MaxPrefixRows} keys start with '{prefix}': too many to delete at once. Nothing was deleted. Delete longer prefixes, one after the other."
-            : run.ForErrors(
-                plain: DescribePreview(Math.Max(count, pushed.Count), prefix),
-                released: $"qs: {Math.Max(count, pushed.Count)} keys start with '{prefix}'. Nothing was deleted: say --yes to delete them."));
+            : DescribePreview(Math.Max(count, pushed.Count), prefix));
         return ExitCodes.Usage;
     }
 

@@ -164,9 +164,8 @@ internal static class DismissRestoreCommand
         try
         {
             var leader = (await hub.MembersAsync(limit, run.Cancellation)).Leader;
-            HubCommands.Say(run, leader, "dismissed", run.ForOutput(
-                plain: $"Dismissed the restore {history}. {leader} is the leader, and the hub accepts writes.",
-                released: $"the restore {history} is dismissed. {leader} leads, and the hub takes writes."));
+            HubCommands.Say(
+                run, leader, "dismissed", $"Dismissed the restore {history}. {leader} is the leader, and the hub accepts writes.");
             return ExitCodes.Ok;
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable)

@@ -52,9 +52,7 @@ internal static class ExportCommand
                 }
                 else
                 {
-                    run.WriteLine(run.ForOutput(
-                        plain: $"Exported {English.Count(count, "key")} to {path}",
-                        released: $"exported {count} records to {path}"));
+                    run.WriteLine($"Exported {English.Count(count, "key")} to {path}");
                 }
 
                 return ExitCodes.Ok;

@@ -48,10 +48,8 @@ internal static class FlagCopyCommand
             }
 
             var differs = copy.Steps.Any(step => step.IsChange);
-            var advice = run.ForErrors(
-                plain: "qs: Nothing was changed. To copy the flag, add --yes.",
-                released: "qs: Nothing was changed: say --yes to copy it.");
-            await run.Errors.WriteLineAsync(differs ? advice : "qs: There is no difference.");
+            await run.Errors.WriteLineAsync(
+                differs ? "qs: Nothing was changed. To copy the flag, add --yes." : "qs: There is no difference.");
             return differs ? ExitCodes.Usage : ExitCodes.Ok;
         });
     }

@@ -123,9 +123,7 @@ internal static class GuardCommands
             _ => $"Checked {English.Count(all, "stored value")}: {English.Count(broken, "violates", "violate")} these guards. "
                 + "Guards apply only to new writes.",
         };
-        await run.Errors.WriteLinesAsync(run.ForErrors(
-            plain: $"qs: {finding}{Environment.NewLine}qs: Nothing was changed. To set the guards, add --yes.",
-            released: $"qs: {(isThere ? "" : $"keyspace '{name}' does not exist yet. ")}{broken} of {all} values break these guards. Nothing was changed: say --yes to set them. Values that are there stay."));
+        await run.Errors.WriteLinesAsync($"qs: {finding}{Environment.NewLine}qs: Nothing was changed. To set the guards, add --yes.");
         return ExitCodes.Usage;
     }
 

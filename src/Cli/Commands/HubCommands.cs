@@ -152,14 +152,10 @@ internal static class HubCommands
                 var transfer = await administrator.TransferAsync(node, TimeSpan.FromSeconds(parsed.GetValue(wait)), run.Cancellation);
                 if (transfer.Problem is { } problem)
                 {
-                    return await RefuseAsync(run, run.ForErrors(
-                        plain: $"{problem} The leader is {transfer.Leader}.",
-                        released: $"{problem} '{transfer.Leader}' leads."));
+                    return await RefuseAsync(run, $"{problem} The leader is {transfer.Leader}.");
                 }
 
-                Say(run, transfer.Leader, "leads", run.ForOutput(
-                    plain: $"{transfer.Leader} is the leader.",
-                    released: $"{transfer.Leader} leads."));
+                Say(run, transfer.Leader, "leads", $"{transfer.Leader} is the leader.");
                 return ExitCodes.Ok;
             });
     }
@@ -216,9 +212,7 @@ internal static class HubCommands
             }
             else
             {
-                run.WriteLine(answer.Problem ?? run.ForOutput(
-                    plain: "The hub's time needs no correction.",
-                    released: "the hub's time is right"));
+                run.WriteLine(answer.Problem ?? "The hub's time needs no correction.");
             }
 
             return ExitCodes.Ok;

@@ -72,11 +72,9 @@ internal static class KeyspaceCommands
         else
         {
             var kept = result.ExistingKeys > 0 ? $" Left {English.Count(result.ExistingKeys, "existing key")} unchanged." : "";
-            var existing = result.ExistingKeys > 0 ? $"; {result.ExistingKeys} others exist and were not changed" : "";
-            run.WriteLine(run.ForOutput(
-                plain: $"Restored {English.Count(result.Keys, "key")} to keyspace '{into ?? name}' "
-                    + $"from before the deletion at revision {result.DeletedAt}.{kept}",
-                released: $"{result.Keys} keys are back in keyspace {into ?? name}, as before revision {result.DeletedAt}{existing}"));
+            run.WriteLine(
+                $"Restored {English.Count(result.Keys, "key")} to keyspace '{into ?? name}' "
+                    + $"from before the deletion at revision {result.DeletedAt}.{kept}");
         }
 
         return ExitCodes.Ok;

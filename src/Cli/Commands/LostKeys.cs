@@ -10,9 +10,8 @@ internal static class LostKeys
     private const int MostNamed = 20;
 
     /// <summary>Says it on standard error; false where there is nothing to say.</summary>
-    /// <param name="more">What comes before the number of keys that are not named.</param>
     public static async Task<bool> WarnAsync(
-        Invocation run, IReadOnlyCollection<Key> keys, Func<Key, string> ofKey, string more, IReadOnlyCollection<Key> prefixes, Func<Key, string> ofPrefix)
+        Invocation run, IReadOnlyCollection<Key> keys, Func<Key, string> ofKey, IReadOnlyCollection<Key> prefixes, Func<Key, string> ofPrefix)
     {
         foreach (var key in keys.Take(MostNamed))
         {
@@ -21,9 +20,7 @@ internal static class LostKeys
 
         if (keys.Count > MostNamed)
         {
-            await run.Errors.WriteLineAsync(run.ForErrors(
-                plain: $"qs: The same applies to {English.Count(keys.Count - MostNamed, "more key")}.",
-                released: $"qs: {more} {keys.Count - MostNamed} more keys."));
+            await run.Errors.WriteLineAsync($"qs: The same applies to {English.Count(keys.Count - MostNamed, "more key")}.");
         }
 
         foreach (var prefix in prefixes)

@@ -44,7 +44,7 @@ internal static class MoveCommand
         try
         {
             var leader = (await administrator.MembersAsync(limit, run.Cancellation)).Leader;
-            HubCommands.Say(run, leader, "leads", run.ForOutput(plain: $"{leader} is the leader.", released: $"{leader} leads."));
+            HubCommands.Say(run, leader, "leads", $"{leader} is the leader.");
             return ExitCodes.Ok;
         }
         catch (QuicksilverException e)

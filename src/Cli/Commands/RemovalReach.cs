@@ -17,10 +17,8 @@ internal static class RemovalReach
         if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                run.ForErrors(
-                    plain: "qs: A disconnected node applies this change when it reconnects. "
-                        + "To find such nodes, run 'qs status'. That needs the right --operate.",
-                    released: "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status, which takes --operate."));
+                "qs: A disconnected node applies this change when it reconnects. "
+                    + "To find such nodes, run 'qs status'. That needs the right --operate.");
             return;
         }
 
@@ -73,10 +71,9 @@ internal static class RemovalReach
 
         if (warnings.Count > NodeReach.MaxNamed)
         {
-            run.Warn(run.ForErrors(
-                plain: $"{English.Count(warnings.Count - NodeReach.MaxNamed, "more node or region", "more nodes or regions")} "
-                    + "may still accept what was removed. See 'qs status'.",
-                released: $"{warnings.Count - NodeReach.MaxNamed} more nodes or regions may still accept it. See qs status."));
+            run.Warn(
+                $"{English.Count(warnings.Count - NodeReach.MaxNamed, "more node or region", "more nodes or regions")} "
+                    + "may still accept what was removed. See 'qs status'.");
         }
     }
 }

@@ -69,16 +69,15 @@ internal static class RestoredAccessReport
             run.WriteLine($"kept a later revocation: {key} {(value is null ? "is removed" : RevocationRows.KeyIdOf(key) is null ? "has fewer keys or rights" : $"({value}) is revoked")}");
         }
 
-        var restores = run.ForOutput(plain: "The restore includes", released: "brings back");
         foreach (var (name, keys, secrets) in Principals(access))
         {
             var withKeys = keys.Count == 0 ? "without a key" : $"with keys {string.Join(", ", keys)}";
-            run.WriteLine($"{restores} principal {name}, {withKeys}{(secrets.Count == 0 ? "" : $"; with secrets {string.Join(", ", secrets)}")}");
+            run.WriteLine($"The restore includes principal {name}, {withKeys}{(secrets.Count == 0 ? "" : $"; with secrets {string.Join(", ", secrets)}")}");
         }
 
         foreach (var (key, rules) in access.Rows.Where(row => row.Key.StartsWith(AccessRows.TrustPrefix, StringComparison.Ordinal)))
         {
-            run.WriteLine($"{restores} {key}, which accepts tokens of: {rules.TrimEnd().Replace("\n", "; ", StringComparison.Ordinal)}");
+            run.WriteLine($"The restore includes {key}, which accepts tokens of: {rules.TrimEnd().Replace("\n", "; ", StringComparison.Ordinal)}");
         }
 
         var until = access.KnownUntil!;

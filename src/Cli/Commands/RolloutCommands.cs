@@ -65,9 +65,7 @@ internal static class RolloutCommands
                 .Select(difference => difference.Key).Take(MaxNamed + 1).ToListAsync(run.Cancellation);
             var named = string.Join(", ", keys.Take(MaxNamed)) + (keys.Count > MaxNamed ? " and more keys" : "");
             return keys.Count == 0
-                ? run.ForOutput(
-                    plain: $"{next} and all rings match the stable copy.",
-                    released: $"{next} and all rings are as the stable copy")
+                ? $"{next} and all rings match the stable copy."
                 : $"discarded the changes of {named}; {audit}";
         }
         catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.KeyspaceNotFound or QuicksilverErrorCode.AccessDenied)
@@ -101,9 +99,8 @@ internal static class RolloutCommands
         await ((Task)ordering).WaitAsync(SlowOrder, run.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ordering.IsCompleted)
         {
-            await run.Errors.WriteLineAsync(run.ForErrors(
-                plain: $"qs: Waiting for the hub, which continues even if you stop this command. See 'qs rollout status {name}'.",
-                released: $"qs: Waiting for the hub, which goes on also without qs. See 'qs rollout status {name}'."));
+            await run.Errors.WriteLineAsync(
+                $"qs: Waiting for the hub, which continues even if you stop this command. See 'qs rollout status {name}'.");
         }
 
         var state = await ordering;

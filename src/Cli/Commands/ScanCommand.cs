@@ -76,13 +76,9 @@ internal static class ScanCommand
     /// <summary>Says what is missing; false where nothing is.</summary>
     private static Task<bool> WarnAsync(Invocation run, PastScan past) => LostKeys.WarnAsync(
         run, past.Lost,
-        key => run.ForErrors(
-            plain: $"'{key}' is not listed: it was changed later, and its earlier value is no longer retained.",
-            released: $"'{key}' is left out: it was changed since, and what it was is no longer retained."),
-        "so are", past.LostPrefixes,
-        prefix => run.ForErrors(
-            plain: $"All keys with the prefix '{prefix}' were deleted later. Some of them may be missing from this list.",
-            released: $"all keys with '{prefix}' were deleted since. Some may be left out."));
+        key => $"'{key}' is not listed: it was changed later, and its earlier value is no longer retained.",
+        past.LostPrefixes,
+        prefix => $"All keys with the prefix '{prefix}' were deleted later. Some of them may be missing from this list.");
 
     private static async Task<int> WriteAsync<TRow>(IAsyncEnumerable<TRow> rows, long left, Action<TRow> write)
     {

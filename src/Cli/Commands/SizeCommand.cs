@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Cli.Wording;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -49,10 +48,9 @@ internal static class SizeCommand
         var size = await run.Client.Keyspace(name).GetSizeAsync(prefix, cancellation: run.Cancellation);
         if (!run.Json)
         {
-            var about = size.IsExact ? "" : "about ";
-            run.WriteLines(run.ForOutput(
-                plain: $"{name}\t{about}{English.Count(size.Keys, "key")}\t{about}{English.Count(size.Bytes, "byte")}",
-                released: $"{name}\t{about}{size.Keys} keys\t{about}{size.Bytes} bytes"));
+            // The row is data: scripts calculate with its numbers, so they have no separators.
+            string Cell(long count, string unit) => $"{(size.IsExact ? "" : "about ")}{count} {unit}{(count == 1 ? "" : "s")}";
+            run.WriteLines($"{name}\t{Cell(size.Keys, "key")}\t{Cell(size.Bytes, "byte")}");
             return;
         }
 

@@ -61,13 +61,9 @@ internal static class StatusCommand
             await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
         }
 
-        if (inspection.IsDegraded && run.Around.ErrorsAreSeen)
-        {
-            await run.Errors.WriteLineAsync("qs: The cluster is degraded: a write may not reach every node.");
-        }
-
         if (inspection.IsDegraded)
         {
+            await run.Errors.WriteLineAsync("qs: The cluster is degraded: a write may not reach every node.");
             return ExitCodes.Unavailable;
         }
 

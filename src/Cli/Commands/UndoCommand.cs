@@ -132,12 +132,7 @@ internal static class UndoCommand
             return ExitCodes.Ok;
         }
 
-        var put = plan.Steps.Count(step => step.Version is not null);
-        await run.Errors.WriteLinesAsync(run.ForErrors(
-            plain: UndoSummary.OfPreview(plan, expired),
-            released: plan.Steps.Count == 0
-                ? $"qs: nothing to undo: no key has changed since revision {plan.To}."
-                : $"qs: {put} keys would be set as at revision {plan.To}, {plan.Steps.Count - put} deleted. Nothing was changed: say --yes --if-unchanged-since {plan.Seen} to do it."));
+        await run.Errors.WriteLinesAsync(UndoSummary.OfPreview(plan, expired));
         return plan.Steps.Count == 0 ? ExitCodes.Ok : ExitCodes.Usage;
     }
 
@@ -161,9 +156,7 @@ internal static class UndoCommand
         }
         else if (result.Keys > 0)
         {
-            run.WriteLine(run.ForOutput(
-                plain: await UndoSummary.OfResultAsync(run, target.Keyspace, plan, result),
-                released: $"{result.Keys} keys are as at revision {plan.To}, since revision {result.Revision}{(result.Transactions > 1 ? $", in {result.Transactions} transactions" : "")}"));
+            run.WriteLine(await UndoSummary.OfResultAsync(run, target.Keyspace, plan, result));
         }
         else if (result.Status == CommitStatus.Unchanged)
         {
@@ -206,22 +199,14 @@ internal static class UndoCommand
 
     private static Task<bool> NameHiddenKeysAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
         run, plan.Lost,
-        key => run.ForErrors(
-            plain: $"'{key}' cannot be restored: you may not read its earlier history.",
-            released: $"'{key}' stays as it is: you may not read its earlier history."),
-        "so do", plan.LostPrefixes,
-        prefix => run.ForErrors(
-            plain: $"All keys with the prefix '{prefix}' were deleted. Those whose history you may not read cannot be restored.",
-            released: $"all keys with '{prefix}' were deleted. Those whose history you may not read do not come back."));
+        key => $"'{key}' cannot be restored: you may not read its earlier history.",
+        plan.LostPrefixes,
+        prefix => $"All keys with the prefix '{prefix}' were deleted. Those whose history you may not read cannot be restored.");
 
     private static Task<bool> NameLostKeysAsync(Invocation run, UndoPlan plan) => LostKeys.WarnAsync(
         run, plan.Lost,
-        key => run.ForErrors(
-            plain: $"'{key}' cannot be restored: its history before revision {plan.RetainedFrom} is no longer retained.",
-            released: $"'{key}' stays as it is: what it was before revision {plan.RetainedFrom} is no longer retained."),
-        "so do", plan.LostPrefixes,
-        prefix => run.ForErrors(
-            plain: $"All keys with the prefix '{prefix}' were deleted. "
-                + $"Those that were last changed before revision {plan.RetainedFrom} cannot be restored.",
-            released: $"all keys with '{prefix}' were deleted. Those that were last changed before revision {plan.RetainedFrom} do not come back."));
+        key => $"'{key}' cannot be restored: its history before revision {plan.RetainedFrom} is no longer retained.",
+        plan.LostPrefixes,
+        prefix => $"All keys with the prefix '{prefix}' were deleted. "
+            + $"Those that were last changed before revision {plan.RetainedFrom} cannot be restored.");
 }

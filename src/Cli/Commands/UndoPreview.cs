@@ -34,7 +34,7 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
                     if (step.Version is not null && values.After is null)
                     {
                         Expired++;
-                        difference += run.ForErrors(plain: "\n  (the earlier value has expired, so the key will not exist)", released: "");
+                        difference += "\n  (the earlier value has expired, so the key will not exist)";
                     }
 
                     await run.Errors.WriteLinesAsync($"qs: '{Terminal.Line(step.Key.ToString())}' would change:{difference}");
@@ -49,9 +49,8 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
 
         if (steps.Count > MaxKeys)
         {
-            await run.Errors.WriteLineAsync(run.ForErrors(
-                plain: $"qs: Values are shown only for the first {English.Count(MaxKeys, "key")}. To see others, use a longer prefix.",
-                released: $"qs: only the first {MaxKeys} keys have their values. To see others, use a longer prefix."));
+            await run.Errors.WriteLineAsync(
+                $"qs: Values are shown only for the first {English.Count(MaxKeys, "key")}. To see others, use a longer prefix.");
         }
     }
 

@@ -55,23 +55,11 @@ internal static class VerifyCommand
         if (!run.Json)
         {
             string[] absent = [.. result.Unreachable.Select(silent => silent.Address), .. result.Unrouted.Select(node => node.Node.Value)];
-            var leftOut = absent.Length == 0 ? "" : $"; left out: {string.Join(", ", absent)}";
-            var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
-            run.WriteLine(run.ForOutput(
-                plain: VerifySummary.Of(result, absent),
-                released: result.IsEqual
-                    ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
-                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result)));
+            run.WriteLine(VerifySummary.Of(result, absent));
         }
 
         var isComplete = result.Unreachable.Count == 0 && (skipsUnrouted || result.Unrouted.Count == 0);
         return !result.IsEqual ? ExitCodes.Error : isComplete ? ExitCodes.Ok : ExitCodes.Unavailable;
-    }
-
-    private static string Problems(Verification result)
-    {
-        var count = result.Nodes.Count(node => node.Problem is not null);
-        return count == 0 ? "" : $" ({count} could not be compared)";
     }
 
     private static void Write(Invocation run, CopyCount region)
@@ -89,11 +77,7 @@ internal static class VerifyCommand
         }
         else
         {
-            run.WriteLine(run.ForOutput(
-                plain: VerifySummary.Of(region),
-                released: region.Lacking == 0
-                    ? $"region {region.Region}: each of {region.Shards} shards has {region.Wanted} complete {(region.Wanted == 1 ? "copy" : "copies")}"
-                    : $"region {region.Region}: {region.Lacking} of {region.Shards} shards have fewer complete copies than {region.Wanted}; the fewest is {region.Fewest}"));
+            run.WriteLine(VerifySummary.Of(region));
         }
     }
 
@@ -119,7 +103,7 @@ internal static class VerifyCommand
         }
         else
         {
-            verdict = run.ForOutput(plain: node.Problem is null ? verdict : "unverified", released: verdict);
+            verdict = node.Problem is null ? verdict : "unverified";
             run.WriteLine($"{node.Node,-10} {verdict,-11} chain {node.Chain}  state {node.State}  rows {node.Rows}{(node.Problem is null ? "" : "  " + node.Problem)}");
         }
     }

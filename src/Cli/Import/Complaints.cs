@@ -54,9 +54,8 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
         Warnings.Print();
         if (Unsaid > 0)
         {
-            run.Errors.WriteLine(run.ForErrors(
-                plain: $"qs: Skipped {English.Count(Unsaid, $"more {unit}")}. To list every skipped {unit} with its reason, add --json.",
-                released: FormattableString.Invariant($"qs: {Unsaid} more {unit}s are left out for reasons like these. --json names every one.")));
+            run.Errors.WriteLine(
+                $"qs: Skipped {English.Count(Unsaid, $"more {unit}")}. To list every skipped {unit} with its reason, add --json.");
         }
     }
 }

@@ -60,10 +60,9 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         if (_otherKind > 0)
         {
             var (kind, format) = plan.Format == ImportFormat.KvSet ? ("feature flag", "kvsetflags") : ("setting", "kvset");
-            run.Errors.WriteLine(run.ForErrors(
-                plain: $"qs: The file also has {English.Count(_otherKind, kind)}, "
-                    + $"which you can import into another keyspace with --format {format}",
-                released: $"qs: the file also has {_otherKind} {kind}s. Import them into another keyspace with --format {format}"));
+            run.Errors.WriteLine(
+                $"qs: The file also has {English.Count(_otherKind, kind)}, "
+                    + $"which you can import into another keyspace with --format {format}");
         }
         else if (plan.Format is null && complaints.Count > 0 && plan.IsNamed("env"))
         {
@@ -77,18 +76,10 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
 
     private void PrintPreview()
     {
-        var next = plan.IsDryRun ? "." : ": say --yes to do it.";
-        run.Errors.WriteLines(run.ForErrors(
-            plain: Summary.OfPreview(isRefused: ForeseenRefusal is not null),
-            released: $"qs: {_tally.Put} keys would be set, {_tally[RowOutcome.Deleted]} deleted, "
-                + $"{_tally[RowOutcome.Unchanged]} are as in the file. Nothing was changed{next}"));
+        run.Errors.WriteLines(Summary.OfPreview(isRefused: ForeseenRefusal is not null));
         if (plan.IsDryRun && run.Json)
         {
             run.WriteJson(json => WriteCounts(json, isFinished: true));
-        }
-        else if (_tally.Written > 0 && !run.Around.ErrorsAreSeen)
-        {
-            run.Errors.WriteLine($"qs: that is {DescribeDifferences()}.");
         }
     }
 
@@ -97,9 +88,8 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         if (ResumeAt is { } first)
         {
             run.Resumption = $"Run the command again with --from {first}.";
-            run.Errors.WriteLine(run.ForErrors(
-                plain: $"qs: The import has processed everything before {plan.Unit} {first}. To resume it, add --from {first}",
-                released: $"qs: the import is complete before {plan.Unit} {first}. To resume it, add --from {first}"));
+            run.Errors.WriteLine(
+                $"qs: The import has processed everything before {plan.Unit} {first}. To resume it, add --from {first}");
         }
 
         if (run.Json)
@@ -108,43 +98,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
             return;
         }
 
-        run.WriteLine(run.ForOutput(
-            plain: Summary.OfResult(isFinished),
-            released: $"imported {_tally.Put} records, {_tally[RowOutcome.Unchanged]} unchanged, {Some(_tally[RowOutcome.Deleted], "deleted")}"
-                + $"{Some(Expired, "expired")}{Some(Outside, "outside of the prefix")}{Some(_tally.Unknown, "with an unknown outcome")}"
-                + $"{complaints.Count} bad lines left out"));
-        if (isFinished && _tally[RowOutcome.Uncompared] == 0 && (plan.DeletesMissing ? _tally.Written : _tally[RowOutcome.Changed]) > 0)
-        {
-            PrintDifferences();
-        }
-
-        static string Some(long count, string what) => count == 0 ? "" : $"{count} {what}, ";
-    }
-
-    /// <summary>Scripts rely on the one line that the other formats print.</summary>
-    private void PrintDifferences()
-    {
-        if (run.Around.OutputIsSeen)
-        {
-            // The summary has these counts.
-            return;
-        }
-
-        if (plan.IsTable)
-        {
-            run.WriteLine(DescribeDifferences());
-        }
-        else if (run.Around.ErrorsAreSeen)
-        {
-            run.Errors.WriteLine($"qs: {Summary.OfResult(isFinished: true)}");
-        }
-    }
-
-    private string DescribeDifferences()
-    {
-        var puts = $"{_tally[RowOutcome.Added]} added, {_tally[RowOutcome.Changed]} changed";
-        var how = importer.IsAtomic ? "in one transaction" : "in several transactions";
-        return plan.DeletesMissing ? $"{puts}, {_tally[RowOutcome.Deleted]} deleted, {how}" : puts;
+        run.WriteLine(Summary.OfResult(isFinished));
     }
 
     private void WriteCounts(Utf8JsonWriter json, bool isFinished)

@@ -41,9 +41,7 @@ internal sealed class ImportWarnings(Invocation run, string unit)
 
         if (_more > 0)
         {
-            run.Errors.WriteLine(run.ForErrors(
-                plain: $"qs: {English.Count(_more, "more warning is", "more warnings are")} not shown.",
-                released: FormattableString.Invariant($"qs: {_more} more warnings are not shown.")));
+            run.Errors.WriteLine($"qs: {English.Count(_more, "more warning is", "more warnings are")} not shown.");
         }
     }
 }

@@ -14,10 +14,8 @@ internal static class RingReach
         if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                run.ForErrors(
-                    plain: "qs: A paused or disconnected node keeps its old values. "
-                        + "To find such nodes, run 'qs status'. That needs the right --operate.",
-                    released: "qs: A paused or disconnected node keeps its old values. To see which are, run qs status, which takes --operate."));
+                "qs: A paused or disconnected node keeps its old values. "
+                    + "To find such nodes, run 'qs status'. That needs the right --operate.");
             return;
         }
 

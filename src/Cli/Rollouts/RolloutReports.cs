@@ -93,9 +93,7 @@ internal static class RolloutReports
                         var result = RolloutResult.OfFinished(state);
                         var done = state.Finished >= written
                             ? $"all rings of {name} have the change"
-                            : run.ForOutput(
-                                plain: $"All rings of {name} match {RolloutNames.Next(name)}.",
-                                released: $"all rings of {name} are as {RolloutNames.Next(name)}");
+                            : $"All rings of {name} match {RolloutNames.Next(name)}.";
                         Write(run, name, state, done, result);
                         if (result.Doubts.Count > 0)
                         {
@@ -209,8 +207,7 @@ internal static class RolloutReports
         }
         else if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
         {
-            var skip = run.ForOutput(plain: "let the ring pass without waiting", released: "let the ring pass without that");
-            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : skip;
+            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : "let the ring pass without waiting";
             run.WriteLine($"To {purpose}, run 'qs rollout next {name}'.");
         }
 

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quicksilver.Cli.Wording;
 
-/// <summary>Counts and lists for the sentences that a terminal shows.</summary>
+/// <summary>Counts and lists for the messages of <c>qs</c>.</summary>
 internal static class English
 {
     /// <summary>Returns "1 key" or "1,200 keys".</summary>

@@ -4,7 +4,7 @@ using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Wording;
 
-/// <summary>The counts of <c>qs import</c> at a terminal. It counts records, because a file can have several for one key.</summary>
+/// <summary>The counts of <c>qs import</c>. It counts records, because a file can have several for one key.</summary>
 internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isAtomic)
 {
     public long Invalid { get; init; }

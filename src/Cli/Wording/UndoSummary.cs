@@ -5,7 +5,7 @@ using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Wording;
 
-/// <summary>The last lines of <c>qs undo</c> at a terminal.</summary>
+/// <summary>The last lines of <c>qs undo</c>.</summary>
 internal static class UndoSummary
 {
     public static string OfPreview(UndoPlan plan, int expired = 0)
@@ -33,9 +33,9 @@ internal static class UndoSummary
         var committed = $"Committed at revision {result.Revision}{parts}.";
         var general = $"Rolled back {Count(result.Keys, "key")} in '{keyspace.Name}'. {committed}";
 
-        // Staged keys get the values of the stable copy. Neither their push nor a script should wait for the read below.
+        // Staged keys get the values of the stable copy. Their push should not wait for the read below.
         var mayBeStaged = RolloutNames.AsNext(keyspace.Name.Value) is not null;
-        if (!run.Around.OutputIsSeen || mayBeStaged || result.Transactions > 1 || result.Keys != plan.Steps.Count)
+        if (mayBeStaged || result.Transactions > 1 || result.Keys != plan.Steps.Count)
         {
             return general;
         }

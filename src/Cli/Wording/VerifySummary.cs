@@ -3,7 +3,7 @@ using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Wording;
 
-/// <summary>The last lines of <c>qs verify</c> at a terminal.</summary>
+/// <summary>The last lines of <c>qs verify</c>.</summary>
 internal static class VerifySummary
 {
     /// <param name="absent">The nodes or addresses that were not reached.</param>
@@ -11,7 +11,7 @@ internal static class VerifySummary
     {
         if (result is { IsEqual: true, Nodes.Count: > 1 } && absent.Length == 0)
         {
-            // The README shows this line, and its checks on Windows and macOS read it through a pipe.
+            // The README shows this line, and its checks on Windows and macOS look for it.
             return $"equal: {result.Nodes.Count} nodes at revision {result.At}";
         }
 

@@ -33,8 +33,8 @@ public sealed class AppliedKindTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Theory]
-    [InlineData(".git/HEAD", "1 delete, 1 mark")]
-    [InlineData("no-repository", "1 delete, 1 unchanged")]
+    [InlineData(".git/HEAD", "1 key to delete, 1 key to mark as applied")]
+    [InlineData("no-repository", "1 key to delete, 1 key unchanged")]
     public async Task Renamed_file_still_deletes_its_keys_and_a_second_file_does_not(string beside, string expected)
     {
         Write(beside, "");
@@ -80,7 +80,7 @@ public sealed class AppliedKindTests(LiveNode node) : KeyspaceStory(node)
         Write("copy.JSON", """{"id":"checkout","enabled":false}""");
         Write("README.md", "# Our flags");
         var applied = await QsAsync("apply KS ~ --flags --keys-only");
-        Assert.StartsWith("create\tcheckout\ncreate\tcopy\nplan", applied.Output, StringComparison.Ordinal);
+        Assert.StartsWith("create\tcheckout\ncreate\tcopy\nPlan", applied.Output, StringComparison.Ordinal);
         Assert.Contains("copy.JSON: the flag is named 'copy'", applied.Errors, StringComparison.Ordinal);
         Assert.Equal("on\n", (await QsAsync("flag eval KS checkout")).Output);
     }
@@ -138,6 +138,6 @@ public sealed class AppliedKindTests(LiveNode node) : KeyspaceStory(node)
         var plan = (await QsAsync("apply KS.next ~")).Output;
         Assert.Equal(11, plan.Split('\n').Count(line => line is [_, _, '+', ..] && line.Contains("after", StringComparison.Ordinal)));
         Assert.InRange(plan.Length, 0, 3_000);
-        Assert.Equal(plan.Replace('\t', ' ').Split("plan ")[0], (await QsAsync("rollout diff KS")).Output);
+        Assert.Equal(plan.Replace('\t', ' ').Split("Plan ")[0], (await QsAsync("rollout diff KS")).Output);
     }
 }

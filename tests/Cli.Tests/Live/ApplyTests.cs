@@ -102,7 +102,7 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
         var id = Last(keysOnly, "plan");
         Assert.StartsWith(
             "delete\tgone\n  - 1\ncreate\tnew\n  + \\u001b[2J\tx\nupdate\ttext\n  ...\n  | 3\n  | 4\n  - 5\n  + five\n"
-                + $"plan {id}: 1 create, 1 update, 1 delete, 1 unchanged; ",
+                + $"Plan {id}: 1 key to create, 1 key to update, 1 key to delete, 1 key unchanged. ",
             (await QsAsync(0, "plan", files)).Output, StringComparison.Ordinal);
         Assert.DoesNotContain("five", keysOnly.Output, StringComparison.Ordinal);
 
@@ -131,7 +131,7 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
 
         await QsAsync(0, "apply", windows, "--plan", Last(await QsAsync(0, "plan", linux, "--json"), "plan"));
         var before = (await GetAsync("a")).Revision;
-        Assert.Contains("nothing to change", (await QsAsync(0, "apply", linux, "--note", "another")).Output, StringComparison.Ordinal);
+        Assert.Contains("Nothing to change", (await QsAsync(0, "apply", linux, "--note", "another")).Output, StringComparison.Ordinal);
         Assert.Equal(before, (await GetAsync("a")).Revision);
     }
 

@@ -20,7 +20,7 @@ public sealed class ExportTests(LiveNode node) : IDisposable
         var keyspace = await node.KeyspaceAsync();
         await node.QsAsync("put", keyspace, "a", "1");
         var run = await node.QsAsync("export", keyspace, path);
-        Assert.Equal((ExitCodes.Ok, $"exported 1 records to {path}\n", ""), (run.Code, run.Output, run.Errors));
+        Assert.Equal((ExitCodes.Ok, $"Exported 1 key to {path}\n", ""), (run.Code, run.Output, run.Errors));
     }
 
     [Fact]

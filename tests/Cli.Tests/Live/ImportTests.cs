@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Testing;
+using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Tests.Live;
 
@@ -38,7 +39,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.Equal("", await node.RowsAsync(keyspace));
 
         var read = await ImportAsync(keyspace, rows, "--format", "json");
-        Assert.Equal((ExitCodes.Ok, "imported 3000 records, 0 unchanged, 0 bad lines left out\n"), (read.Code, read.Output));
+        Assert.Equal((ExitCodes.Ok, "Imported 3,000 records (3,000 new, 0 changed).\n"), (read.Code, read.Output));
     }
 
     [Fact]
@@ -50,8 +51,8 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var lines = run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.InRange(lines.Length, 2, 8);
         Assert.StartsWith("qs: line 1 is left out: ", lines[0], StringComparison.Ordinal);
-        Assert.Matches("^qs: [0-9]+ more lines are left out", lines[^1]);
-        Assert.Equal("imported 1 records, 0 unchanged, 5001 bad lines left out\n", run.Output);
+        Assert.Matches("^qs: Skipped [0-9,]+ more lines", lines[^1]);
+        Assert.Equal("Imported 1 record (1 new, 0 changed). Skipped 5,001 lines that cannot be imported.\n", run.Output);
         Assert.Equal(5_002, (await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)), "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
@@ -89,7 +90,9 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         string[] options = ["--prefix", "shop/"];
         var preview = await ReplaceAsync(keyspace, file, options);
         Assert.Equal((ExitCodes.Usage, "put\tshop/2\nput\tshop/4\ndeleted\tshop/3\n"), (preview.Code, preview.Output));
-        Assert.Contains("2 keys would be set, 1 deleted, 1 are as in the file. Nothing was changed: say --yes", preview.Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "This would import 2 records (1 new, 1 changed) and delete 1 key, in one transaction. 1 record was already up to date.",
+            preview.Errors, StringComparison.Ordinal);
         Assert.Equal(before, await node.RowsAsync(keyspace));
 
         // A file that is damaged or empty deletes nothing.
@@ -171,7 +174,9 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var keyspace = await node.KeyspaceAsync();
         await ImportAsync(keyspace, Row("a", "1") + Row("b", "2") + Row("c", "3"));
         var run = await ReplaceAsync(keyspace, Row("a", "1") + "{\"key\":\"b\",\"value\":\"2\",\"expires\":\"2020-01-01T00:00:00Z\"}\n", "--yes");
-        Assert.Equal((ExitCodes.Ok, "imported 0 records, 1 unchanged, 1 deleted, 1 expired, 0 bad lines left out"), (run.Code, run.Output.Split('\n')[0]));
+        Assert.Equal(
+            (ExitCodes.Ok, "Deleted 1 key, in one transaction. 1 record was already up to date. Skipped 1 expired record.\n"),
+            (run.Code, run.Output));
         Assert.Equal(Row("a", "1") + Row("b", "2"), await node.RowsAsync(keyspace));
     }
 
@@ -193,7 +198,8 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var (keyspace, random) = (await node.KeyspaceAsync(), new Random(1));
         var rows = Enumerable.Range(0, 12_000).Select(i => (Key: $"k{(random.Next(400) == 0 ? random.Next(i + 1) : i):d5}", Value: $"{i}")).ToList();
         var run = await ImportAsync(keyspace, string.Concat(rows.Select(row => Row(row.Key, row.Value))) + Row("z", "end"), "--batch", "200");
-        Assert.Equal((ExitCodes.Ok, "imported 12001 records, 0 unchanged, 0 bad lines left out\n"), (run.Code, run.Output));
+        Assert.Equal(ExitCodes.Ok, run.Code);
+        Assert.Matches(@"^Imported 12,001 records( \(.*\))?\.\n$", run.Output);
         var last = rows.GroupBy(row => row.Key).OrderBy(key => key.Key, StringComparer.Ordinal).Select(key => Row(key.Key, key.Last().Value));
         Assert.Equal(string.Concat(last) + Row("z", "end"), await node.RowsAsync(keyspace));
         var revisions = (await node.QsAsync("scan", keyspace, "--json", "--limit", "20000")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -211,11 +217,12 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.Equal(ExitCodes.Ok, (await node.QsAsync("guard", "set", keyspace, "--not-empty", "--yes")).Code);
         var stopped = await node.QsAsync("import", keyspace, file, "--batch", "250");
         var written = (await node.RowsAsync(keyspace)).Count(letter => letter == '\n');
-        Assert.Equal($"imported {written} records, 0 unchanged, 0 bad lines left out\n", stopped.Output);
-        Assert.Contains("complete before line 5001. To resume it, add --from 5001", stopped.Errors, StringComparison.Ordinal);
+        Assert.Equal($"The import did not finish. It imported {Count(written, "record")} ({Count(written, "new", "new")}, 0 changed).\n", stopped.Output);
+        Assert.Contains("processed everything before line 5001. To resume it, add --from 5001", stopped.Errors, StringComparison.Ordinal);
 
         var resumed = await node.QsAsync("import", keyspace, file, "--batch", "250", "--from", "5001", "--override-guard", "--in-order");
-        Assert.Equal($"imported {8_000 - written} records, {written - 5_000} unchanged, 0 bad lines left out\n", resumed.Output);
+        var unchanged = written > 5_000 ? $" {Count(written - 5_000, "record was", "records were")} already up to date." : "";
+        Assert.Matches($@"^Imported {Count(8_000 - written, "record")}( \(.*\))?\.{unchanged}\n$", resumed.Output);
         Assert.Equal(rows, await node.RowsAsync(keyspace));
 
         // The lines before it still count as being in the file.
@@ -249,7 +256,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.False(import.IsCompleted);
         await interrupt.CancelAsync();
         var (code, errors) = await import;
-        Assert.Equal((ExitCodes.Error, "imported 2 records, 0 unchanged, 0 bad lines left out\n"), (code, Text(output)));
+        Assert.Equal((ExitCodes.Error, "The import did not finish. It imported 2 records (2 new, 0 changed).\n"), (code, Text(output)));
         Assert.Contains("interrupted", errors, StringComparison.Ordinal);
         await pipe.Writer.CompleteAsync();
     }

@@ -31,8 +31,8 @@ public sealed class ProcessTests(LiveNode node)
         await Eventually.TrueAsync(async () => run.IsCompleted || await node.RowsAsync(keyspace) != "", "the row that came", Stop, TimeSpan.FromSeconds(60));
         await File.WriteAllTextAsync(directory.Sub("seen"), "", Stop);
         Assert.Equal(
-            "1\nimported 1 records, 0 unchanged, 0 bad lines left out\n"
-                + "qs: the import is complete before line 2. To resume it, add --from 2\nqs: interrupted\n",
+            "1\nThe import did not finish. It imported 1 record (1 new, 0 changed).\n"
+                + "qs: The import has processed everything before line 2. To resume it, add --from 2\nqs: interrupted\n",
             (await run).Output);
     }
 

@@ -23,7 +23,7 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
         {
             await File.WriteAllTextAsync(file, text, encoding, Stop);
             var run = await QsAsync("import KS ~/rows.csv --delete-missing --yes --encoding windows-1252");
-            Assert.Equal(("imported 0 records, 2 unchanged, 0 bad lines left out\n", ""), (run.Output, run.Errors));
+            Assert.Equal(("Nothing was changed. 2 records were already up to date.\n", ""), (run.Output, run.Errors));
         }
     }
 
@@ -148,9 +148,9 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Theory]
-    [InlineData("", "0 added, 100 changed")]
-    [InlineData(" --delete-missing --yes", "0 added, 100 changed, 0 deleted, in one transaction")]
-    [InlineData(" --delete-missing --yes --batch 99", "0 added, 100 changed, 0 deleted, in several transactions")]
+    [InlineData("", "")]
+    [InlineData(" --delete-missing --yes", ", in one transaction")]
+    [InlineData(" --delete-missing --yes --batch 99", ", in several transactions")]
     public async Task A_second_night_writes_only_its_changes(string options, string said)
     {
         void Save(int night) => Write("rows.csv", "key,value\n" + string.Concat(Enumerable.Range(0, 20_000).Select(i => $"{i},{(i % 200 == 0 ? night : 1)}\n")));
@@ -161,7 +161,9 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
 
         Save(2);
         Assert.Equal(100, (await QsAsync($"import KS ~/rows.csv --dry-run{options}")).Output.Count(letter => letter == '\n'));
-        Assert.Equal($"imported 100 records, 19900 unchanged, 0 bad lines left out\n{said}\n", (await QsAsync($"import KS ~/rows.csv{options}")).Output);
+        Assert.Equal(
+            $"Imported 100 records (0 new, 100 changed){said}. 19,900 records were already up to date.\n",
+            (await QsAsync($"import KS ~/rows.csv{options}")).Output);
         Assert.Equal(100, await revisions.CountAsync(revision => revision > last, Stop));
     }
 

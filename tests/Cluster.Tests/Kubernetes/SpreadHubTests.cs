@@ -165,8 +165,9 @@ public sealed class SpreadHubTests
         await UntilAsync($"{lost.Member} to lead", () => transfer, async () =>
         {
             transfer = await lost.Release.TryQsAsync("hub", "transfer", "--to", lost.Member);
-            return $"{transfer.Output}{transfer.Errors}".Replace("'", "", StringComparison.Ordinal)
-                .Contains($"{lost.Member} leads.", StringComparison.Ordinal);
+            var said = $"{transfer.Output}{transfer.Errors}";
+            return said.Contains($"{lost.Member} is the leader.", StringComparison.Ordinal)
+                || said.Contains($"The leader is {lost.Member}.", StringComparison.Ordinal);
         }, 30);
         await ProgressAsync(loads, 3);
 

@@ -54,7 +54,7 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
         await page.EndAsync();
 
         var (text, json) = (await QsAsync("rollout wait shop"), JsonNode.Parse((await QsAsync("rollout wait shop --json")).Output)!);
-        Assert.Equal("all rings of shop are as shop.next\n", text.Output);
+        Assert.Equal("All rings of shop match shop.next.\n", text.Output);
         Assert.Contains($"passed with doubts.\n  In application shop, no request to {Export}", text.Errors, StringComparison.Ordinal);
         var doubt = json["doubts"]![0]!;
         Assert.Equal("passedWithDoubts", (string?)json["result"]);

@@ -77,7 +77,7 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
         var line = $"planned {secured.PathOf("planned.env")} --format env --into shop/";
         Assert.StartsWith("create\tshop/a", OutputOf(await AsAsync("planner", $"plan {line}")), StringComparison.Ordinal);
         Assert.Contains("may not write", (await AsAsync("planner", $"apply {line}")).Errors, StringComparison.Ordinal);
-        Assert.Contains("applied at", OutputOf(await AsAsync("applier", $"apply {line}")), StringComparison.Ordinal);
+        Assert.Contains("Applied at", OutputOf(await AsAsync("applier", $"apply {line}")), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -207,7 +207,7 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
 
         var restore = await QsRun.StartAsync("restore", "--accept-loss", cluster.PathOf("backup"), cluster.PathOf("restored"), "--at", $"{before}");
         Assert.Contains("trust/gone is removed", restore.Output);
-        Assert.Contains("brings back trust/kept, which accepts tokens of: idp roles=kept", restore.Output);
+        Assert.Contains("The restore includes trust/kept, which accepts tokens of: idp roles=kept", restore.Output);
         cluster.Live.Change("hub", settings => settings with { DataDirectory = cluster.PathOf("restored") });
         await Task.WhenAll(cluster.Live.StartAsync("hub", Stop), Issuer.StartAsync());
         var rules = await cluster.QsAsync("access list");

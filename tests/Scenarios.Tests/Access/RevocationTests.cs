@@ -234,8 +234,8 @@ public sealed class RevocationTests : IAsyncLifetime
 
         var said = await RestoreAsync("restored", beforeDamage);
         Assert.Contains("kept a later revocation: principal/leaked is removed\n", said, StringComparison.Ordinal);
-        Assert.Equal([$"brings back principal web, with keys {key}; with secrets {secret}"], said.Split('\n').Where(line => line.StartsWith("brings", StringComparison.Ordinal)));
-        Assert.Contains("brings back principal leaked", await RestoreAsync("ignored", beforeDamage, "--ignore-revocations"), StringComparison.Ordinal);
+        Assert.Equal([$"The restore includes principal web, with keys {key}; with secrets {secret}"], said.Split('\n').Where(line => line.StartsWith("The restore includes", StringComparison.Ordinal)));
+        Assert.Contains("The restore includes principal leaked", await RestoreAsync("ignored", beforeDamage, "--ignore-revocations"), StringComparison.Ordinal);
 
         // A corrupted later file does not stop the restore, and a later state replaces a missing one.
         var last = Directory.GetFiles(PathOf("backup"), "changes-*").Max()!;

@@ -82,7 +82,7 @@ public sealed class BackupTests : IDisposable
         var last = await client.Keyspace("other").PutAsync("k", "v", cancellation: Stop);
         Assert.Matches("restored-[0-9TZ]+/changes-", (await cluster.QsAsync("hub", "backup", Backup, "--follow-restore")).Output);
         restore = await QsRun.StartAsync("restore", "--accept-loss", Backup, _directory.Sub("again"));
-        Assert.Contains($"prepared revision {last.Revision} ", restore.Output, StringComparison.Ordinal);
+        Assert.Contains($"Prepared the restore of revision {last.Revision} ", restore.Output, StringComparison.Ordinal);
         Assert.Contains("since the last restore", restore.Errors, StringComparison.Ordinal);
 
         // Only the old one has the corrupted file.

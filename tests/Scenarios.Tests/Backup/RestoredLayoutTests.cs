@@ -39,7 +39,7 @@ public sealed class RestoredLayoutTests : IDisposable
         await cluster.StopAsync("hub");
 
         Assert.Contains($"backed up to revision {last} ", (await cluster.QsAsync("eu", "backup", Backup)).Output, StringComparison.Ordinal);
-        Assert.Contains($"prepared revision {last} ", await RestoreAsync("all"), StringComparison.Ordinal);
+        Assert.Contains($"Prepared the restore of revision {last} ", await RestoreAsync("all"), StringComparison.Ordinal);
         Assert.Matches(
             "(?s)kept a later shard table: region eu has the owners eu-1, .*'qs region shard resume eu'.*region us is not sharded",
             await RestoreAsync("replaced", "--at", $"{beforeReplace}", "--ignore-revocations"));

@@ -226,7 +226,7 @@ public sealed class StrayReplicaTests : IDisposable
         }
 
         var compared = await _cluster.QsAsync("copy", "verify", "--gateway", _cluster.Gateway("eu"));
-        Assert.Matches("copy +notCompared .* belongs to another cluster", compared.Output);
+        Assert.Matches("copy +unverified .* belongs to another cluster", compared.Output);
         Assert.DoesNotContain("different", compared.Output, StringComparison.Ordinal);
 
         await _cluster.StopAsync("copy");

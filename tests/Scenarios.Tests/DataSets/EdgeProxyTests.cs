@@ -25,7 +25,7 @@ public sealed class EdgeProxyTests
         using var directory = new TempDirectory();
         var tenants = await File.ReadAllTextAsync(Repository.PathOf("samples", "EdgeProxy", "tenants.csv"), Stop);
         await File.WriteAllTextAsync(directory.Sub("t.csv"), tenants.Replace("http://127.0.0.1:5021", origin, StringComparison.Ordinal), Stop);
-        var import = await QsRun.AtTerminalAsync(
+        var import = await QsRun.StartAsync(
             "import", "edge-tenants", directory.Sub("t.csv"), "--key-column", "host", "--delete-missing", "--yes",
             "--gateway", cluster.Gateway("hub"), "--timeout", "60");
         Assert.Contains($"```text\n{import.Output}```", await File.ReadAllTextAsync(Repository.PathOf("samples", "EdgeProxy", "README.md"), Stop), StringComparison.Ordinal);

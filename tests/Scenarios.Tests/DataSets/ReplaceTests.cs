@@ -294,7 +294,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
         var result = await client.Keyspace("redirects").ReplaceAsync(rows, new() { MaxDeletes = 100 }, cancellation);
         // end snippet
         Assert.Equal(1, result.Added);
-        Assert.Equal("redirects\t1 keys\t10 bytes\n", (await shared.Cluster.QsAsync("hub", "keyspace", "size", "redirects")).Output);
+        Assert.Equal("redirects\t1 key\t10 bytes\n", (await shared.Cluster.QsAsync("hub", "keyspace", "size", "redirects")).Output);
     }
 
     private static async Task ImportAsync(IKeyspace keys, ImportSettings settings, List<KeyValuePair<string, string>> rows)

@@ -81,7 +81,7 @@ public sealed class TimeJumpTests : IAsyncDisposable
 
         async Task CheckAsync()
         {
-            Assert.Equal("the hub's time is right\n", (await QsAsync("hub correct-time")).Output);
+            Assert.Equal("The hub's time needs no correction.\n", (await QsAsync("hub correct-time")).Output);
             var again = await flags.PutAsync("ahead", "v", new() { TimeToLive = Hour, OperationId = ahead.OperationId }, Stop);
             Assert.Equal(ahead.Revision, again.Revision);
             await flags.PutAsync("brief", "v", new() { TimeToLive = TimeSpan.FromMilliseconds(1) }, Stop);

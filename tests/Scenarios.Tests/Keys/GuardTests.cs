@@ -32,14 +32,14 @@ public sealed class GuardTests(SharedCluster shared)
     [Fact]
     public async Task Guards_are_shown_set_refuse_and_are_overridden_over_every_protocol()
     {
-        Assert.Contains("does not exist yet. 0 of 0 values break these guards", (await QsAsync(2, "hub", "guard", "set", Name, "--not-empty")).Errors, StringComparison.Ordinal);
+        Assert.Contains("does not exist yet.", (await QsAsync(2, "hub", "guard", "set", Name, "--not-empty")).Errors, StringComparison.Ordinal);
         await QsAsync(0, "hub", "keyspace", "create", Name);
         await QsAsync(0, "hub", "put", Name, "old", "");
         var before = JsonDocument.Parse((await QsAsync(0, "hub", "put", Name, "k", "v", "--json")).Output).RootElement.GetProperty("revision").GetInt64();
 
         var shown = await QsAsync(2, "hub", "guard", "set", Name, "--not-empty", "--deletes", "2");
         Assert.Equal("old\tis empty\n", shown.Output);
-        Assert.StartsWith("qs: 1 of 2 values break these guards. Nothing was changed: say --yes", shown.Errors, StringComparison.Ordinal);
+        Assert.StartsWith("qs: Checked 2 stored values: 1 violates these guards.", shown.Errors, StringComparison.Ordinal);
         await QsAsync(0, "us", "guard", "set", Name, "--not-empty", "--deletes", "2", "--yes");
         Assert.Contains($"{Name}\n  not-empty\n  deletes 2\n", (await QsAsync(0, "hub", "guard", "list")).Output, StringComparison.Ordinal);
 

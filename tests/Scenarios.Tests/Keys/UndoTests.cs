@@ -107,7 +107,7 @@ public sealed class UndoTests(AgedCluster aged)
 
         var shown = await Cluster.QsAsync("us", "undo", "qs-past", "a/", "--to", $"{first}");
         Assert.Equal((2, "put\ta/1\ndeleted\ta/2\n"), (shown.ExitCode, shown.Output));
-        Assert.Contains("1 keys would be set", shown.Errors, StringComparison.Ordinal);
+        Assert.Contains("This would roll back 1 key", shown.Errors, StringComparison.Ordinal);
         Assert.Equal(4, (await Cluster.QsAsync("us", "undo", "qs-past", "a/", "--to", $"{first}", "--yes", "--if-unchanged-since", $"{last - 1}")).ExitCode);
         var undone = await Cluster.QsAsync("us", "undo", "qs-past", "a/", "--to", $"{first}", "--yes", "--if-unchanged-since", $"{last}");
         Assert.True(undone.ExitCode == 0, undone.Errors);

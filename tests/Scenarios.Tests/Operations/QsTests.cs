@@ -120,7 +120,7 @@ public sealed class QsTests(SharedCluster shared)
 
         var asked = await QsAsync("hub", "delete", "qs-prefix", "--prefix", "a/");
         Assert.Equal((2, ""), (asked.ExitCode, asked.Output));
-        Assert.Equal("qs: 2 keys start with 'a/'. Nothing was deleted: say --yes to delete them.", asked.Errors.Trim());
+        Assert.Equal("qs: This would delete 2 keys with the prefix 'a/'. Nothing was changed. To confirm, add --yes.", asked.Errors.Trim());
         Assert.Equal("a/1\na/2\nb\n", (await QsAsync("hub", "scan", "qs-prefix", "--keys-only")).Output);
 
         var deleted = await QsAsync("us", "delete", "qs-prefix", "--prefix", "a/", "--yes", "--json");
@@ -154,7 +154,7 @@ public sealed class QsTests(SharedCluster shared)
         await File.WriteAllTextAsync(directory.Sub("rows"), string.Join('\n', lines), new UTF8Encoding(false), Stop);
         var run = await QsAsync("us", "import", "qs-import", directory.Sub("rows"));
         Assert.Equal(1, run.ExitCode);
-        Assert.Equal("imported 3 records, 0 unchanged, 10 bad lines left out\n", run.Output);
+        Assert.Matches(@"^Imported 3 records( \(.*\))?\. Skipped 10 lines that cannot be imported\.\n$", run.Output);
         foreach (var line in new[] { 2, 3, 4, 5, 7, 8, 9, 10, 12, 14 })
         {
             Assert.Contains($"qs: line {line} is left out: ", run.Errors, StringComparison.Ordinal);

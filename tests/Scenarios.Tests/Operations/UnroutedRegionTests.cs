@@ -23,7 +23,7 @@ public sealed class UnroutedRegionTests
             () => Task.WhenAll(QsAsync("status"), QsAsync("verify"), QsAsync("node", "retire", "eu"), QsAsync("verify", "--reachable")),
             "both regions in all answers", Stop,
             runs => runs[0].Output.AsSpan().Count('\n') == 4 && runs[2].Errors.Contains("'eu' is running")
-                && runs[1].Output.Contains("left out: eu, us") && runs[3].Output.Contains("left out: eu, us"));
+                && runs[1].Output.Contains("Not reached: eu, us") && runs[3].Output.Contains("Not reached: eu, us"));
 
         Assert.Equal((0, ""), (runs[0].ExitCode, runs[0].Errors));
         Assert.Equal((6, 0), (runs[1].ExitCode, runs[3].ExitCode));

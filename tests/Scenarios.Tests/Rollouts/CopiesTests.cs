@@ -108,7 +108,7 @@ public sealed class CopiesTests(AuditedCluster secured)
         }
 
         var lost = await RunAsAsync("fares-part", $"undo fares.next a/ --to {revision} --yes");
-        Assert.True(lost.ExitCode == ExitCodes.Error && lost.Errors.Contains("stays as it is", StringComparison.Ordinal), lost.Errors);
+        Assert.True(lost.ExitCode == ExitCodes.Error && lost.Errors.Contains("cannot be restored", StringComparison.Ordinal), lost.Errors);
         var refused = await RunAsAsync("fares-pipeline", $"undo fares.next a/ --to {revision} --yes");
         Assert.True(refused.ExitCode != 0 && refused.Errors.Contains("--read fares.", StringComparison.Ordinal), refused.Errors);
         Assert.Equal("waits", (await QsAsync("get fares.next a/k")).Trim());

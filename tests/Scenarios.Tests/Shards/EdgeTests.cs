@@ -121,7 +121,7 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
 
     [Fact]
     public async Task Verify_finds_nodes_with_stubs_equal_to_full_copies_and_counts_copies() =>
-        Assert.Contains("region eu: each of 6 shards has 2 complete copies", await sharded.VerifyAsync(), StringComparison.Ordinal);
+        Assert.Contains("Region eu has 6 shards. Every shard has 2 complete copies.", await sharded.VerifyAsync(), StringComparison.Ordinal);
 
     [Fact]
     public async Task A_cached_value_needs_no_owner_and_follows_writes()
