@@ -9,7 +9,7 @@ namespace Quicksilver.Operator;
 /// </summary>
 /// <param name="holder">Differs between the releases.</param>
 /// <param name="certificate">Path of the operator's own.</param>
-internal sealed class HubTurn(string holder, string? certificate, TimeProvider time)
+internal sealed class HubTurn(string holder, string certificate, TimeProvider time)
 {
     private const string Keyspace = "helm-operator";
     private const string Key = "turn";

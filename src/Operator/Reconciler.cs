@@ -10,14 +10,13 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
     private readonly SetObserver _sets = new(spec, api, time);
     private readonly ClusterObserver _cluster = new(spec, certificate, time);
-    private readonly ICertificateKeeper? _certificates = spec.Tls switch
+    private readonly ICertificateKeeper _certificates = spec.Tls switch
     {
-        null => null,
         { CredentialsSecret: null } tls => new CertificateKeeper(spec, tls, api, certificate, log, time),
         var tls => new JoinKeeper(spec, tls, api, certificate, log, time),
     };
 
-    private readonly RightsKeeper? _rights = spec.Tls is null ? null : new(spec, spec.Tls, certificate, time);
+    private readonly RightsKeeper _rights = new(spec, spec.Tls, certificate, time);
     private readonly BackupKeeper? _backup = spec.Backup is null ? null : new(spec.Backup, spec, api, certificate, log, time);
     private readonly CommandRunner _commands = new(certificate, log, time);
     private readonly VolumeKeeper _volumes = new(api);
@@ -27,11 +26,6 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
     {
         var state = await OperatorState.ReadAsync(api, spec.Name, cancellation);
         var sets = await _sets.ReadAsync(cancellation);
-        if (_certificates is null)
-        {
-            await ExecuteAsync(await PlanAsync(state, sets, null, cancellation), findings, cancellation);
-            return;
-        }
 
         // Values that are meant for another release must change nothing.
         var restore = new RestoreDriver(spec, api, state, log, time);
@@ -41,7 +35,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
         if (!restore.IsSettled)
         {
-            _rights!.CheckAgain();
+            _rights.CheckAgain();
         }
 
         // With a broken authority the nodes still have their certificates, and the rest goes on.
@@ -89,7 +83,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
 
         var steps = await PlanAsync(state, sets, view, cancellation);
-        if (steps.Count == 0 && await _rights!.NextAsync(_cluster.Gateways, AccessGateways, _commands.Succeeded(), cancellation) is { } next)
+        if (steps.Count == 0 && await _rights.NextAsync(_cluster.Gateways, AccessGateways, _commands.Succeeded(), cancellation) is { } next)
         {
             steps.Add(next);
         }
@@ -128,14 +122,13 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(RegionSets);
 
     /// <summary>Gives the planners what only earlier rounds know.</summary>
-    private async Task<List<Step>> PlanAsync(OperatorState state, List<NodeSet> sets, ClusterView? view, CancellationToken cancellation)
+    private async Task<List<Step>> PlanAsync(OperatorState state, List<NodeSet> sets, ClusterView view, CancellationToken cancellation)
     {
         var (templates, now) = (string.Join(' ', sets.Select(set => set.Template)), time.GetUtcNow());
         var changed = (state[TemplatesKey] == templates ? state.TimeOf(ChangedKey) : null) ?? now;
         var allSets = string.Join(' ', RegionSets.Concat(FormerSets(state)));
         await state.WriteAsync([(SetsKey, allSets), (TemplatesKey, templates), (ChangedKey, OperatorState.Text(changed))], cancellation);
-        view = view is null ? null : view with { HasTurn = _turn.IsUsable };
-        return Planner.Next(sets, view, FormerSets(state), _commands.Succeeded(), now - changed);
+        return Planner.Next(sets, view with { HasTurn = _turn.IsUsable }, FormerSets(state), _commands.Succeeded(), now - changed);
     }
 
     private async Task ExecuteAsync(List<Step> steps, Findings findings, CancellationToken cancellation)

@@ -23,12 +23,11 @@ internal sealed record Spec(string Name, IReadOnlyList<SetSpec> Sets)
 
     /// <summary>
     /// Changes with the values of the chart. While a StatefulSet has another one, an upgrade is half applied, and no pod is
-    /// replaced. Null if that is not checked.
+    /// replaced.
     /// </summary>
-    public string? Revision { get; init; }
+    public required string Revision { get; init; }
 
-    /// <summary>Null if the operator makes no certificates. It cannot reach the nodes then, and only replaces outdated pods.</summary>
-    public TlsSpec? Tls { get; init; }
+    public required TlsSpec Tls { get; init; }
 
     /// <summary>Gateways towards a hub that is in another release.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];

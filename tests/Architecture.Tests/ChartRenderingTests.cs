@@ -41,7 +41,8 @@ public sealed class ChartRenderingTests
         Assert.Equal(["a-hub", "a-ap-owner", "a-ap", "a-local"], spec.Sets.Select(set => set.Name));
         Assert.Equal([null, null, 2, 2], spec.Sets.Select(wanted => sets.Single(set => set.Name() == wanted.Name).Spec.Replicas));
         Assert.All(sets, set => Assert.Equal(spec.Revision, set.GetAnnotation(Spec.RevisionAnnotation)));
-        var dashboard = spec.Tls!.Applications.Single(one => one.Name == "dashboard");
+        Assert.All(sets, set => Assert.Equal("OnDelete", set.Spec.UpdateStrategy.Type));
+        var dashboard = spec.Tls.Applications.Single(one => one.Name == "dashboard");
         Assert.Equal(dashboard.Rights, dashboard.Grants().Select(grant => grant.Line));
         Assert.Equal(["--at", "5"], spec.Restore!.Options);
 
@@ -60,7 +61,7 @@ public sealed class ChartRenderingTests
 
         var mounted = sets.Select(set => set.Spec.Template.Spec).Append(backup).Concat(objects.OfType<V1Pod>().Select(pod => pod.Spec))
             .SelectMany(pod => pod.Volumes).Select(volume => volume.Secret?.SecretName).OfType<string>().ToHashSet();
-        var made = spec.Tls!.Applications.Select(one => one.Secret).Concat(spec.Sets.Select(set => $"{set.Name}-certificates")).ToHashSet();
+        var made = spec.Tls.Applications.Select(one => one.Secret).Concat(spec.Sets.Select(set => $"{set.Name}-certificates")).ToHashSet();
         made.Add(spec.Backup!.Secret);
         Assert.Subset(made, mounted);
         Assert.Subset(objects.OfType<V1Role>().Single().Rules.SelectMany(rule => rule.ResourceNames ?? []).ToHashSet(), made);
@@ -86,7 +87,7 @@ public sealed class ChartRenderingTests
         var secrets = objects.OfType<V1Role>().Single().Rules.Single(rule => rule.Resources is ["secrets"]).ResourceNames;
         Assert.Equal(["us", "a-operator-certificate", "a-us-certificates", "a-backup-certificate"], secrets);
         Assert.Contains("a-operator-certificate", objects.OfType<V1Pod>().Single().Spec.Volumes.Select(volume => volume.Secret?.SecretName));
-        Assert.Equal("us", SpecOf(objects).Tls!.CredentialsSecret);
+        Assert.Equal("us", SpecOf(objects).Tls.CredentialsSecret);
     }
 
     [Fact]
@@ -146,7 +147,7 @@ public sealed class ChartRenderingTests
         var objects = await RenderAsync($"hub.external.domain=example.com,{values}");
         var variables = objects.OfType<V1StatefulSet>().Single(set => set.Name() == "a-hub").Spec.Template.Spec.Containers[0].Env;
         var ports = objects.OfType<V1Service>().Single(service => service.Name() == "a-hub-0").Spec.Ports;
-        Assert.Equal(signs, SpecOf(objects).Tls!.HubSigns);
+        Assert.Equal(signs, SpecOf(objects).Tls.HubSigns);
         Assert.Equal(signs, variables.Any(variable => variable.Name == "Quicksilver__Security__Authority"));
         Assert.Equal(signs, ports.Any(port => port.Port == 8080));
     }
@@ -207,6 +208,24 @@ public sealed class ChartRenderingTests
         Assert.All(pods, pod => Assert.Equal(("off", "text"), (pod.Metadata.Labels["mesh"], pod.Metadata.Annotations["note"])));
         Assert.All(pods, pod => Assert.True(pod.Spec.SecurityContext is { RunAsUser: null, FsGroup: null, RunAsNonRoot: true }));
         Assert.All(objects.OfType<V1Service>().SelectMany(service => service.Spec.Ports), port => Assert.NotNull(port.AppProtocol));
+    }
+
+    [Fact]
+    public async Task Values_of_the_move_keep_the_names_of_the_nodes_and_no_service_or_budget_selects_the_operator()
+    {
+        using var folder = new TempDirectory();
+        var values = Document.Read("docs/upgrade.md").Blocks().Single(block => block is { Heading: "Move to the chart", Language: "yaml" });
+        File.WriteAllLines(folder.Sub("values.yaml"), values.Lines);
+
+        var (code, text) = await HelmAsync("template", "quicksilver", Chart, "-f", folder.Sub("values.yaml"));
+
+        Assert.True(code == 0, text);
+        var objects = KubernetesYaml.LoadAllFromString(text, strict: true);
+        Assert.Equal(["hub", "ap-owner", "ap", "eu"], SpecOf(objects).Sets.Select(set => set.Name));
+        var labels = objects.OfType<V1Deployment>().Single(one => one.Name() == "operator").Spec.Template.Metadata.Labels;
+        var selectors = objects.OfType<V1Service>().Select(service => service.Spec.Selector)
+            .Concat(objects.OfType<V1PodDisruptionBudget>().Select(budget => budget.Spec.Selector.MatchLabels));
+        Assert.All(selectors, selector => Assert.NotEmpty(selector.Except(labels)));
     }
 
     [Theory]

@@ -8,7 +8,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Cluster.Tests;
 
 /// <summary>
-/// A hub of three and a region of one in containers of the image, as the manifests for Kubernetes have them: names, disks and certificates stay, and each
+/// A hub of three and a region of one in containers of the image, as the chart has them: names, disks and certificates stay, and each
 /// pod has an address of its own, which after it another has. Names are in a file that all containers see and that changes with the addresses;
 /// one without a pod is in it no more.
 /// </summary>
@@ -199,7 +199,7 @@ internal sealed class PodCluster : IAsyncDisposable
         await pod.Containers;
     }
 
-    /// <summary>Waits until all pods are ready, by the probe of the manifests.</summary>
+    /// <summary>Waits until all pods are ready, by the probe of the chart.</summary>
     public async Task ReadyAsync(CancellationToken stop)
     {
         using var handler = new HttpClientHandler { ServerCertificateCustomValidationCallback = static (_, _, _, _) => true };

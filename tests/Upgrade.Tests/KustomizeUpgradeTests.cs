@@ -5,17 +5,23 @@ using Quicksilver.Testing.Kubernetes;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: an installation from the last release keeps its data and its overlays, with today's manifests and then with the chart.
-/// Method: the steps of infra/kubernetes/README.md on real kubelets, under a checked load. qs makes the certificates, not cert-manager.
+/// Goal: an installation from the Kustomize manifests of the last release moves to the chart with its data, also a sharded region.
+/// Method: the commands of docs/upgrade.md on real kubelets, between two checked loads. qs makes the certificates, not cert-manager.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class KustomizeUpgradeTests : IAsyncDisposable
 {
     private const string Space = "quicksilver";
-    private const string Wait = "--timeout=5m";
 
     /// <summary>Both the cache of DNS and minReadySeconds, which are 30 s in production.</summary>
     private const int Seconds = 4;
+
+    /// <summary>Enough to reach the shards of every owner.</summary>
+    private const int Values = 64;
+
+    private const string Never = "0 0 29 2 *";
+
+    private static readonly string[] Nodes = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "ap-0", "ap-1", "ap-2", "ap-edge-0", "ap-edge-1"];
 
     private readonly long _start = TimeProvider.System.GetTimestamp();
     private readonly TempDirectory _release = new();
@@ -26,19 +32,30 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
 
     private string Certificates => _cluster.PathOf("certificates");
 
+    private string Manifests => _release.Sub("infra/kubernetes");
+
     [Fact(Explicit = true)]
-    public async Task Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data()
+    public async Task Installation_from_released_manifests_moves_to_the_chart_with_its_data_and_its_shards()
     {
         var image = await ReleasedImage.BuildAsync(_release, Stop);
         _cluster = await KubeCluster.StartAsync(Stop, dnsSeconds: Seconds);
         try
         {
-            await InstallAsync(image);
-            await UpgradeAsync();
-            await ScaleAsync();
-            await ForwardAsync();
-            await RestoreAsync();
-            await MoveToChartAsync();
+            await _cluster.LoadImageAsync(image);
+            await _cluster.LoadBuildAsync();
+            await InstallAsync();
+            var values = await WriteShardedValuesAsync();
+            await _load.PauseAsync();
+
+            await FollowGuideAsync();
+
+            await _load.ResumeAsync();
+            await CheckAsync("moved to the chart");
+            await _load.VerifyAsync($"hub-gateway.{Space}.svc:30000");
+            await _load.VerifyAsync($"ap-gateway.{Space}.svc:30000");
+            Assert.Contains("2 copies on ap-owner-0, ap-owner-1, ap-owner-2.", await QsAsync("region", "shard", "status", "ap"), StringComparison.Ordinal);
+            Assert.Equal(values, await ScanShardedValuesAsync());
+            Assert.Contains("equal: 11 nodes", await QsAsync("verify"), StringComparison.Ordinal);
         }
         catch
         {
@@ -54,159 +71,96 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
         _release.Dispose();
     }
 
-    private async Task InstallAsync(string image)
+    /// <summary>The backup and the dashboard do not run. Their objects have names that the chart needs.</summary>
+    private async Task InstallAsync()
     {
         using var build = new ReleasedBuild(Releases.Last);
-        await _cluster.LoadImageAsync(image);
-        var manifests = _release.Sub("infra/kubernetes");
-        await KubectlAsync("apply", "-f", $"{manifests}/namespace/namespace.yaml", "-f", $"{manifests}/namespace/network.yaml");
-
-        await _cluster.RunAsync(build.PathOf("qs"), "certificates", "init", "prod", "--directory", Certificates);
-        await _cluster.RunAsync(build.PathOf("qs"), "certificates", "application", "admin", "--directory", Certificates);
+        var qs = build.PathOf("qs");
+        await KubectlAsync("apply", "-f", $"{Manifests}/namespace/namespace.yaml", "-f", $"{Manifests}/namespace/network.yaml");
+        await _cluster.RunAsync(qs, "certificates", "init", "prod", "--directory", Certificates);
+        await _cluster.RunAsync(qs, "certificates", "application", "admin", "--directory", Certificates);
         await KubectlAsync("create", "configmap", "authorities", $"--from-file={Certificates}/ca.pem");
-        foreach (var node in new[] { "hub-0", "hub-1", "hub-2", "eu-0", "eu-1" })
+        await KubectlAsync("create", "secret", "generic", "backup", "--from-literal=BACKUP=/tmp/backup");
+        await CertifyAsync(qs, "backup", "backup-certificate", "application", "backup");
+        foreach (var node in Nodes)
         {
-            await CertifyAsync(build.PathOf("qs"), node, node, "node", node, "--region", node.Split('-')[0]);
+            await CertifyAsync(qs, node, node, "node", node, "--region", node.Split('-')[0]);
         }
 
-        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "hub", ReleasedImage.Tag));
-        await KubectlAsync("apply", "-k", NodeOverlay(manifests, "eu", ReleasedImage.Tag));
-        await _cluster.RunAsync($"{manifests}/hub/rollout.sh", "--timeout", "300");
-        await KubectlAsync("rollout", "status", "deployment/eu-operator", Wait);
+        await ApplyAsync("backup", "CronJob", $"- {{ op: replace, path: /spec/schedule, value: '{Never}' }}");
+        await ApplyAsync("dashboard", "Deployment", "- { op: add, path: /spec/replicas, value: 0 }");
+        await StartNodesAsync("hub", "eu");
+        await QsAsync("region", "shard", "set", "ap", "--new", "--owners", "ap-0,ap-1,ap-2");
+        await StartNodesAsync("sharded/owners", "sharded/edges");
         _load = await KubeLoad.StartAsync(_cluster, $"{Certificates}/admin.pem", [$"eu-gateway.{Space}.svc:30000"], Stop);
         await CheckAsync("installed");
     }
 
-    private async Task UpgradeAsync()
+    private async Task StartNodesAsync(params string[] folders)
     {
-        await _cluster.LoadBuildAsync();
-
-        // eu-0 is down when the change arrives. A rolling update of Kubernetes would stop eu-1 now.
-        var machine = await KubectlAsync("get", "pod/eu-0", "-o=jsonpath={.spec.nodeName}");
-        var survivor = await UidsAsync("eu-1");
-        await KubectlAsync("cordon", machine);
-        await KubectlAsync("delete", "pod/eu-0");
-        await KubectlAsync("apply", "-k", NodeOverlay(Manifests, "eu", KubeCluster.Tag));
-        var status = "";
-        await Eventually.TrueAsync(
-            async () => (status = await KubectlAsync("get", "configmap/eu-operator", "--ignore-not-found", "-o=jsonpath={.data.status}"))
-                .Contains("to be ready; 1 of 2 pods are outdated", StringComparison.Ordinal),
-            "the operator to wait for eu-0", Stop, ChildProcess.Limit, () => status);
-        await _load.ProgressAsync(10 * Seconds);
-        Assert.Equal(survivor, await UidsAsync("eu-1"));
-        await KubectlAsync("uncordon", machine);
-        await KubectlAsync("rollout", "status", "deployment/eu-operator", Wait);
-
-        await KubectlAsync("apply", "-k", NodeOverlay(Manifests, "hub", KubeCluster.Tag));
-        await _cluster.RunAsync("infra/kubernetes/hub/rollout.sh", "--timeout", "300");
-        var images = await KubectlAsync("get", "pods", "-o=jsonpath={.items[*].spec.containers[0].image}");
-        Assert.Equal(Enumerable.Repeat($"{KubeCluster.ImageName}:{KubeCluster.Tag}", 6), images.Split(' '));
-        await KubectlAsync("exec", "hub-0", "--", "qs", "access", "certificates", "all", "--timeout", "60");
-        await KubectlAsync("exec", "hub-0", "--", "qs", "hub", "upgrade", "--timeout", "60");
-        await CheckAsync("upgraded");
-    }
-
-    private async Task ScaleAsync()
-    {
-        await CertifyAsync(HostPrograms.Qs, "eu-2", "eu-2", "node", "eu-2", "--region", "eu");
-        var before = await UidsAsync("eu-0", "eu-1");
-        await KubectlAsync("scale", "statefulset/eu", "--replicas=3");
-        await KubectlAsync("wait", "statefulset/eu", "--for=jsonpath={.status.readyReplicas}=3", Wait);
-        await _load.VerifyAsync($"eu-2.eu.{Space}.svc:30000");
-        Assert.Equal(before, await UidsAsync("eu-0", "eu-1"));
-    }
-
-    private async Task ForwardAsync()
-    {
-        await using var forward = _cluster.Start("kubectl", "-n", Space, "port-forward", "service/eu-gateway", "30000");
-        await forward.WaitForOutputAsync("Forwarding from", Stop);
-        var keyspaces = await _cluster.RunAsync(
-            HostPrograms.Qs, "keyspace", "list", "--gateway", "127.0.0.1:30000", "--certificate", $"{Certificates}/admin.pem", "--timeout", "60");
-        Assert.Contains(KubeLoad.Keyspace, keyspaces, StringComparison.Ordinal);
-    }
-
-    private async Task RestoreAsync()
-    {
-        await CertifyAsync(HostPrograms.Qs, "backup", "backup-certificate", "application", "backup");
-        File.WriteAllText(_cluster.PathOf("claim.yaml"), """
-            apiVersion: v1
-            kind: PersistentVolumeClaim
-            metadata: { name: backups }
-            spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
-            """);
-        await KubectlAsync("create", "-f", _cluster.PathOf("claim.yaml"));
-        await SetBackupAsync("/backups/prod");
-        await KubectlAsync("apply", "-k", JobOverlay("backup", "CronJob", "/spec/jobTemplate", "- { op: add, path: /spec/suspend, value: true }"));
-        await _load.PauseAsync();
-        await KubectlAsync("create", "job", "first", "--from=cronjob/backup");
-        await KubectlAsync("wait", "job/first", "--for=condition=complete", Wait);
-        (await _load.QsAsync("put", KubeLoad.Keyspace, "later", "value", "--timeout", "60")).OrThrow();
-
-        string[] restore = ["infra/kubernetes/restore/restore.sh", JobOverlay("restore", "Job", "", ""), "--accept-loss"];
-        var members = await UidsAsync("hub-0", "hub-1", "hub-2");
-        await SetBackupAsync("/backups/wrong");
-        Assert.Contains("The hub is unchanged", (await _cluster.TryRunAsync(restore)).Errors, StringComparison.Ordinal);
-        Assert.Equal(members, await UidsAsync("hub-0", "hub-1", "hub-2"));
-
-        await SetBackupAsync("/backups/prod");
-        await _cluster.RunAsync(restore);
-        await _cluster.RunAsync("infra/kubernetes/hub/rollout.sh", "--timeout", "300");
-        await Eventually.TrueAsync(
-            async () => (await _load.QsAsync("get", KubeLoad.Keyspace, "later")).ExitCode == 3, "the region to follow", Stop, ChildProcess.Limit);
-        await KubectlAsync("delete", "-k", restore[1], "--ignore-not-found");
-        await _load.ResumeAsync();
-        await CheckAsync("restored");
-    }
-
-    private async Task MoveToChartAsync()
-    {
-        await _load.PauseAsync();
-        await KubectlAsync("create", "secret", "tls", "authority", $"--cert={Certificates}/ca.pem", $"--key={Certificates}/ca.key");
-        foreach (var overlay in new[] { "backup", "eu", "hub" })
+        foreach (var folder in folders)
         {
-            await KubectlAsync("delete", "-k", _cluster.PathOf(overlay), "--ignore-not-found", "--cascade=foreground");
+            await ApplyAsync(folder, "StatefulSet", $$"""
+                - { op: replace, path: /spec/minReadySeconds, value: {{Seconds}} }
+                - { op: replace, path: /spec/template/spec/containers/0/resources, value: { requests: { cpu: 100m }, limits: { memory: 1Gi } } }
+                """);
         }
 
-        await _cluster.HelmAsync(
-            "install", "quicksilver", "infra/chart", "-n", Space, "--wait", Wait, "--set", "namePrefix=,tls.authoritySecret=authority",
-            "--set", $"image.repository={KubeCluster.ImageName},image.tag={KubeCluster.Tag},nodes.minReadySeconds={Seconds}",
-            "--set", "regions.local.enabled=false,regions.eu.replicas=2,nodes.resources.requests.cpu=200m");
-        await _load.ResumeAsync();
-        await CheckAsync("moved to the chart");
-        await _load.VerifyAsync($"hub-gateway.{Space}.svc:30000");
+        // The operator of a region is ready when its nodes are, and those need the hub.
+        await KubectlAsync("wait", "deployment", "-l", "app.kubernetes.io/name=quicksilver", "--for=condition=Available", "--timeout=5m");
     }
 
-    private static string Manifests => Repository.PathOf("infra", "kubernetes");
-
-    /// <summary>It patches by position, as an overlay may, and is the same for both versions.</summary>
-    private string NodeOverlay(string manifests, string name, string tag)
+    /// <summary>Those of the load are so short that every node stores them.</summary>
+    private async Task<string> WriteShardedValuesAsync()
     {
-        const string Container = "/spec/template/spec/containers/0";
-        return Overlay(manifests, name, tag, "StatefulSet", [
-            $"- {{ op: replace, path: /spec/minReadySeconds, value: {Seconds} }}",
-            $"- {{ op: replace, path: {Container}/resources, value: {{ requests: {{ cpu: 200m }}, limits: {{ memory: 1Gi }} }} }}",
-            .. HostPrograms.Runtime.Append(new("Quicksilver__AllowInsecure", "true"))
-                .Select(one => $"- {{ op: add, path: {Container}/env/-, value: {{ name: {one.Key}, value: '{one.Value}' }} }}"),
-        ]);
+        var file = _cluster.PathOf("sharded.env");
+        await File.WriteAllLinesAsync(file, Enumerable.Range(0, Values).Select(i => $"key{i}={new string('v', 200)}{i}"), Stop);
+        (await _load.QsAsync("keyspace", "create", "sharded", "--timeout", "60")).OrThrow();
+        (await _load.QsAsync("import", "sharded", file, "--format", "env", "--timeout", "60")).OrThrow();
+        var values = await ScanShardedValuesAsync();
+        Assert.Equal(Values, values.Split('\n').Count(line => line.Contains(new string('v', 200), StringComparison.Ordinal)));
+        return values;
     }
 
-    private string JobOverlay(string name, string kind, string job, string more) => Overlay(Manifests, name, KubeCluster.Tag, kind, [
-        $"- {{ op: add, path: {job}/spec/template/spec/volumes/-, value: {{ name: backups, persistentVolumeClaim: {{ claimName: backups }} }} }}",
-        $"- {{ op: add, path: {job}/spec/template/spec/containers/0/volumeMounts/-, value: {{ name: backups, mountPath: /backups }} }}",
-        more,
-    ]);
+    private Task<string> ScanShardedValuesAsync() =>
+        KubectlAsync("exec", "ap-0", "--", "qs", "scan", "sharded", "--consistency", "linearizable", "--timeout", "60");
 
-    private string Overlay(string manifests, string name, string tag, string kind, string[] operations)
+    private async Task FollowGuideAsync()
     {
-        var directory = Directory.CreateDirectory(_cluster.PathOf(name)).FullName;
-        File.WriteAllLines(Path.Combine(directory, "patch.yaml"), operations);
-        File.WriteAllText(Path.Combine(directory, "kustomization.yaml"), $$"""
-            resources: [{{Path.GetRelativePath(directory, Path.Combine(manifests, name))}}]
-            components: [{{Path.GetRelativePath(directory, Path.Combine(Manifests, "without-cert-manager"))}}]
-            images: [{ name: quicksilver, newName: {{KubeCluster.ImageName}}, newTag: {{tag}} }]
+        var blocks = Document.Read("docs/upgrade.md").Blocks().Where(block => block.Heading == "Move to the chart").ToList();
+        await File.WriteAllLinesAsync(_cluster.PathOf("values.yaml"), blocks.Single(block => block.Language == "yaml").Lines, Stop);
+        await File.WriteAllTextAsync(_cluster.PathOf("small.yaml"), $$"""
+            image: { repository: {{KubeCluster.ImageName}}, tag: {{KubeCluster.Tag}} }
+            nodes: { minReadySeconds: {{Seconds}}, resources: { requests: { cpu: 100m, memory: 1Gi }, limits: { memory: 1Gi } } }
+            backup: { schedule: "{{Never}}" }
+            """, Stop);
+        FileTree.Copy(Repository.PathOf("infra", "chart"), Directory.CreateDirectory(_cluster.PathOf("infra/chart")).FullName);
+
+        // The first commands are for an installation with cert-manager.
+        var steps = blocks.FindAll(block => block.Language == "sh");
+        Assert.All(steps[0].Commands(), command => Assert.Contains(" delete certificate ", command, StringComparison.Ordinal));
+        foreach (var command in steps.Skip(1).SelectMany(step => step.Commands()))
+        {
+            var output = await _cluster.RunAsync("bash", "-ec", $$"""
+                helm() { command helm "$@" -f small.yaml --timeout 5m; }
+                cd '{{_cluster.PathOf("")}}'
+                {{command}}
+                """);
+            Note($"{command}\n{output}");
+        }
+    }
+
+    private async Task ApplyAsync(string folder, string kind, string patch)
+    {
+        var overlay = Directory.CreateDirectory(_cluster.PathOf($"production/{folder}")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(overlay, "patch.yaml"), patch, Stop);
+        await File.WriteAllTextAsync(Path.Combine(overlay, "kustomization.yaml"), $$"""
+            resources: [{{Path.GetRelativePath(overlay, Path.Combine(Manifests, folder))}}]
+            components: [{{Path.GetRelativePath(overlay, Path.Combine(Manifests, "without-cert-manager"))}}]
+            images: [{ name: quicksilver, newName: {{KubeCluster.ImageName}}, newTag: {{ReleasedImage.Tag}} }]
             patches: [{ target: { kind: {{kind}} }, path: patch.yaml }]
-            """);
-        return directory;
+            """, Stop);
+        await KubectlAsync("apply", "-k", overlay);
     }
 
     private async Task CertifyAsync(string qs, string name, string secret, params string[] args)
@@ -216,22 +170,17 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
             "create", "secret", "generic", secret, $"--from-file=tls.crt={Certificates}/{name}.pem", $"--from-file=tls.key={Certificates}/{name}.key");
     }
 
-    private async Task SetBackupAsync(string place)
-    {
-        await KubectlAsync("delete", "secret/backup", "--ignore-not-found");
-        await KubectlAsync("create", "secret", "generic", "backup", $"--from-literal=BACKUP={place}");
-    }
-
     private async Task CheckAsync(string stage)
     {
         await _load.ProgressAsync(20);
         await _load.VerifyAsync();
-        TestContext.Current.TestOutputHelper!.WriteLine($"{stage} after {TimeProvider.System.GetElapsedTime(_start).TotalSeconds:0} s: {_load}");
+        Note($"{stage}: {_load}");
     }
 
-    /// <summary>A pod that is being deleted differs, too.</summary>
-    private Task<string> UidsAsync(params string[] pods) =>
-        KubectlAsync(["get", "pods", .. pods, "--no-headers", "-o=custom-columns=:metadata.uid,:metadata.deletionTimestamp"]);
+    private void Note(string text) =>
+        TestContext.Current.TestOutputHelper!.WriteLine($"{TimeProvider.System.GetElapsedTime(_start).TotalSeconds:0} s: {text}");
+
+    private Task<string> QsAsync(params string[] args) => KubectlAsync(["exec", "hub-0", "--", "qs", .. args, "--timeout", "60"]);
 
     private Task<string> KubectlAsync(params string[] args) => _cluster.KubectlAsync(["-n", Space, .. args]);
 }

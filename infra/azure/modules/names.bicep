@@ -12,7 +12,7 @@ resource zone 'Microsoft.Network/privateDnsZones@2024-06-01' = {
   location: 'global'
 }
 
-// The addresses are also in infra/azure/values/hub.yaml and infra/kubernetes/azure/hub/gateways.yaml.
+// The addresses are also in infra/azure/values/hub.yaml.
 resource member 'Microsoft.Network/privateDnsZones/A@2024-06-01' = [for i in range(0, 3): {
   parent: zone
   name: 'hub-${i}'

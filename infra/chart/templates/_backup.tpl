@@ -21,7 +21,7 @@
 {{/* For the operator, as JSON: BackupSpec in src/Operator/Backup. No two releases of a cluster have a StatefulSet of the same name. */}}
 {{- define "quicksilver.backupSpec" -}}
 {{- $set := include "quicksilver.backupSet" . }}
-{{- /* The name is that of version 0.3, so that the credentials replace the certificate which it has left there. */}}
+{{- /* The Secret usually has credentials, but existing installations know it by this name. */}}
 {{- $secret := print (include "quicksilver.prefix" .) "backup-certificate" }}
 {{- dict "principal" (print "backup.job." $set) "secret" $secret "set" $set | toJson }}
 {{- end }}

@@ -37,7 +37,7 @@ internal sealed record ClusterView
 }
 
 /// <param name="IsWell">True if it has caught up, and knows the leader.</param>
-/// <param name="Configured">The members that it was started with; null if its version does not say.</param>
+/// <param name="Configured">The members that it was started with; null if it does not say.</param>
 internal sealed record MemberView(bool IsWell, TimeSpan Uptime, IReadOnlyList<string>? Configured);
 
 /// <param name="Text">A sentence for the status.</param>

@@ -20,13 +20,10 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
             var pods = (await api.ListPodsAsync(set.Spec.Selector.MatchLabels, cancellation))
                 .Where(pod => wanted.OrdinalOf(pod.Name()) is not null);
 
-            // An operator that cannot reach the nodes scales nothing, so the StatefulSet has the size.
-            var replicas = set.Spec.Replicas ?? 1;
-            sets.Add(new(spec.Tls is null ? wanted with { Size = replicas } : wanted, replicas, [.. pods.Select(pod => Describe(pod, set, readySince))])
+            sets.Add(new(wanted, set.Spec.Replicas ?? 1, [.. pods.Select(pod => Describe(pod, set, readySince))])
             {
                 Uid = set.Uid(),
-                IsCurrent = set.Status?.ObservedGeneration == set.Generation()
-                    && (spec.Revision is null || set.GetAnnotation(Spec.RevisionAnnotation) == spec.Revision),
+                IsCurrent = set.Status?.ObservedGeneration == set.Generation() && set.GetAnnotation(Spec.RevisionAnnotation) == spec.Revision,
                 Template = set.Status?.UpdateRevision ?? "",
                 MemoryLimit = PodTrouble.MemoryLimitOf(set.Spec.Template.Spec)?.ToDecimal(),
                 Labels = set.Spec.Selector.MatchLabels,

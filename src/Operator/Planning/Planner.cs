@@ -3,22 +3,17 @@ namespace Quicksilver.Operator;
 /// <summary>Compares the pods and the nodes with the spec. It keeps no state and does no I/O.</summary>
 internal static class Planner
 {
-    /// <param name="view">Null if the operator cannot ask the nodes.</param>
     /// <param name="formerSets">StatefulSets of regions that the values no longer have.</param>
     /// <param name="succeeded">The keys of commands that have succeeded.</param>
     /// <param name="sinceChange">How long ago the template of any pod last changed.</param>
     /// <returns>Nothing if all is as the spec says.</returns>
     public static List<Step> Next(
-        IReadOnlyList<NodeSet> sets, ClusterView? view, IEnumerable<string> formerSets, IReadOnlySet<string> succeeded,
+        IReadOnlyList<NodeSet> sets, ClusterView view, IEnumerable<string> formerSets, IReadOnlySet<string> succeeded,
         TimeSpan sinceChange = default)
     {
         List<Step> rollout = sets.FirstOrDefault(set => !set.IsCurrent) is { } changing
             ? [new Step.Wait($"the change of the StatefulSet {changing.Spec.Name}")]
             : RolloutPlanner.Next(sets, view, sinceChange);
-        if (view is null)
-        {
-            return rollout;
-        }
 
         List<SetSpec> former = [.. formerSets.Select(SetSpec.Former)];
         List<Pod> EdgesOf(string region) =>

@@ -12,15 +12,14 @@ internal static class RolloutPlanner
     /// <summary>How long after a crash that may repeat a pod counts as healthy again.</summary>
     private static readonly TimeSpan StableAfter = TimeSpan.FromMinutes(5);
 
-    /// <param name="view">Null if the operator cannot ask the nodes.</param>
     /// <param name="sinceChange">How long ago the template of any pod last changed.</param>
     /// <returns>Nothing if all pods are up to date and ready.</returns>
-    public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView? view, TimeSpan sinceChange = default)
+    public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView view, TimeSpan sinceChange = default)
     {
         var pods = sets.SelectMany(set => set.Wanted.Select(pod => (Set: set, Pod: pod))).ToList();
         var outdated = pods.Where(one => one.Pod.IsOutdated)
             .OrderBy(one => !IsUnstable(one.Pod))
-            .ThenBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
+            .ThenBy(one => (one.Set.Spec.Role, one.Pod.Name == view.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
 
         if (sets.FirstOrDefault(IsStarved) is { } starved)
         {
@@ -45,7 +44,7 @@ internal static class RolloutPlanner
     }
 
     /// <summary>Invariant: a pod that may vote or serve stops only if all others are ready, and have been for a while.</summary>
-    private static List<Step> Continue(List<(NodeSet Set, Pod Pod)> pods, List<(NodeSet Set, Pod Pod)> outdated, ClusterView? view)
+    private static List<Step> Continue(List<(NodeSet Set, Pod Pod)> pods, List<(NodeSet Set, Pod Pod)> outdated, ClusterView view)
     {
         var (set, next) = outdated.OrderBy(one => one.Pod.IsReady).FirstOrDefault();
         var others = pods.FindAll(one => one.Pod != next && (next is null or { IsReady: true } || one.Set.Spec.Region == set.Spec.Region));
@@ -77,9 +76,9 @@ internal static class RolloutPlanner
     private static Step.Report ReportCrash(Pod pod) =>
         new($"{pod.Name} has crashed in the last {StableAfter.TotalMinutes:0} minutes ({pod.Crash!.Cause})");
 
-    private static Step Stop(Pod pod, NodeSet set, ClusterView? view, string progress)
+    private static Step Stop(Pod pod, NodeSet set, ClusterView view, string progress)
     {
-        if (view is null || !(pod.IsReady || set.Spec.IsSpread))
+        if (!(pod.IsReady || set.Spec.IsSpread))
         {
             return new Step.Replace(pod);
         }
@@ -93,9 +92,9 @@ internal static class RolloutPlanner
     }
 
     /// <summary>A hub member that is not ready may still vote, and an owner may still supply values to the nodes that are.</summary>
-    private static bool IsUseless(Pod pod, SetSpec spec, IReadOnlyList<NodeSet> sets, ClusterView? view)
+    private static bool IsUseless(Pod pod, SetSpec spec, IReadOnlyList<NodeSet> sets, ClusterView view)
     {
-        var mayBeNeeded = spec.IsSpread && view?.Members is { } members
+        var mayBeNeeded = spec.IsSpread && view.Members is { } members
             ? members.Contains(pod.Name)
             : spec.Role != SetRole.Replicas && sets.Any(set => set.Spec.Region == spec.Region && set.HasReadyPod);
         return !pod.IsReady && !(pod.IsRunning && mayBeNeeded);

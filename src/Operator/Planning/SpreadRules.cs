@@ -36,8 +36,8 @@ internal static class SpreadRules
             : null;
 
     /// <summary>True for a new member that joins only after the pods of others have been replaced. Those must not wait for it.</summary>
-    public static bool WaitsForOthers(string name, SetSpec hub, ClusterView? view) =>
-        view?.Members?.Contains(name) == false && BeforeJoining(name, hub, view) is not null;
+    public static bool WaitsForOthers(string name, SetSpec hub, ClusterView view) =>
+        view.Members?.Contains(name) == false && BeforeJoining(name, hub, view) is not null;
 
     /// <summary>True if so many members are known to have no leader that the rest cannot have one. This release's have never run.</summary>
     public static bool HasLostMajority(SetSpec hub, ClusterView view) => 2 * hub.AllMembers.Count(name => hub.OrdinalOf(name) is not null

@@ -131,7 +131,7 @@ public sealed class PlannerTests
     {
         var crash = new Crash("no memory", TimeSpan.FromMinutes(2), MayRepeat: true);
         string Next(NodeSet region, int minutesSinceChange) =>
-            Assert.Single(RolloutPlanner.Next([region], null, TimeSpan.FromMinutes(minutesSinceChange))).Text;
+            Assert.Single(RolloutPlanner.Next([region], new(), TimeSpan.FromMinutes(minutesSinceChange))).Text;
         var changing = Region("old ready", "ready").With(1, pod => pod with { Crash = crash });
         Assert.StartsWith("eu-1 has crashed (no memory), so the change goes no further", Next(changing, 3), StringComparison.Ordinal);
         Assert.Equal("replacing eu-0", Next(changing, 1));
