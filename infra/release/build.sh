@@ -203,7 +203,9 @@ build_chart() {
     helm package "$work/chart" --version "$version" --app-version "$version" --destination "$out" >/dev/null
     helm template release "$out/quicksilver-$version.tgz" >"$work/rendered"
     grep -qF "$image:$version" "$work/rendered" || fail "The packed chart does not use $image:$version. Check 'image' in its values.yaml."
-    sed "s|\${QUICKSILVER_IMAGE:-[^}]*}|\${QUICKSILVER_IMAGE:-$image:$version}|" infra/compose/compose.yaml >"$out/compose.yaml"
+    # The published file has no sources to build, so it pulls the image.
+    sed -E "/^ +(build|pull_policy):/d; s|^  image: .*|  image: \${QUICKSILVER_IMAGE:-$image:$version}|" compose.yaml >"$out/compose.yaml"
+    grep -qF "$image:$version" "$out/compose.yaml" || fail "The Compose file does not use $image:$version. Check 'image' in compose.yaml."
 }
 
 # The packages of the tools for a platform are checked as archives.

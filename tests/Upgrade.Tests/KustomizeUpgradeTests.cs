@@ -134,7 +134,7 @@ public sealed class KustomizeUpgradeTests : IAsyncDisposable
             nodes: { minReadySeconds: {{Seconds}}, resources: { requests: { cpu: 100m, memory: 1Gi }, limits: { memory: 1Gi } } }
             backup: { schedule: "{{Never}}" }
             """, Stop);
-        FileTree.Copy(Repository.PathOf("infra", "chart"), Directory.CreateDirectory(_cluster.PathOf("infra/chart")).FullName);
+        FileTree.Copy(Repository.PathOf("infra", "chart"), _cluster.PathOf("infra/chart"));
 
         // The first commands are for an installation with cert-manager.
         var steps = blocks.FindAll(block => block.Language == "sh");

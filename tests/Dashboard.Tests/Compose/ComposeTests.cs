@@ -74,7 +74,7 @@ public sealed partial class ComposeTests : IAsyncDisposable
     private async Task WriteWithReleasedFileAsync()
     {
         using var release = new TempDirectory();
-        Releases.Extract("07-626ad589", release.Path);
+        Releases.Extract(Releases.Last, release.Path);
         var file = release.Sub("infra/compose/compose.yaml");
         _host.Variables["QUICKSILVER_IMAGE"] = Image;
         await _host.ComposeAsync($"-f {file} up -d");
