@@ -34,8 +34,8 @@ public interface IKeyspace
 {
     KeyspaceName Name { get; }
 
-    /// <summary>What the keys of this keyspace were. Throws <see cref="NotSupportedException"/> if an implementation has no history.</summary>
-    IKeyspaceHistory History => throw new NotSupportedException("This keyspace was written for an earlier version.");
+    /// <summary>What the keys of this keyspace were.</summary>
+    IKeyspaceHistory History { get; }
 
     /// <summary>Reads a key. Returns null if it does not exist.</summary>
     ValueTask<Entry?> GetAsync(Key key, ReadOptions? options = null, CancellationToken cancellation = default);
@@ -49,8 +49,7 @@ public interface IKeyspace
     /// </summary>
     /// <param name="entry">As it was read; null if the key must not be missing.</param>
     /// <param name="reason">Operators see it, so leave out the value.</param>
-    void Reject(Key key, Entry? entry, string reason) =>
-        throw new NotSupportedException("This keyspace was written for an earlier version.");
+    void Reject(Key key, Entry? entry, string reason);
 
     /// <summary>
     /// Sets a key. The bytes of the value must not change until the call returns. One over 1 MiB (<see cref="Limits.MaxValueBytes"/>) is sent in parts; the key is
@@ -65,8 +64,7 @@ public interface IKeyspace
     /// Sets a key to what a stream has from its position on, up to <see cref="Limits.MaxLargeValueBytes"/> and what the hub permits. No more than a few parts of it
     /// are in memory. The stream is not disposed; what it throws is passed on, and nothing is changed then.
     /// </summary>
-    ValueTask<CommitResult> PutAsync(Key key, Stream value, WriteOptions? options = null, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This keyspace was written for an earlier version.");
+    ValueTask<CommitResult> PutAsync(Key key, Stream value, WriteOptions? options = null, CancellationToken cancellation = default);
 
     /// <summary>Deletes a key.</summary>
     ValueTask<CommitResult> DeleteAsync(Key key, WriteOptions? options = null, CancellationToken cancellation = default);
@@ -116,8 +114,7 @@ public interface IKeyspace
     /// Returns the number and the bytes of the keys with a prefix that the caller may read. The node counts for about 2 s at most, and
     /// then returns an estimate.
     /// </summary>
-    ValueTask<KeyspaceSize> GetSizeAsync(string prefix = "", ReadOptions? options = null, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This keyspace was written for an earlier version.");
+    ValueTask<KeyspaceSize> GetSizeAsync(string prefix = "", ReadOptions? options = null, CancellationToken cancellation = default);
 }
 
 /// <summary>Creates, deletes and lists keyspaces. Thread-safe.</summary>
@@ -127,8 +124,7 @@ public interface ICatalog
     ValueTask<CommitResult> CreateAsync(string name, KeyspaceSettings? settings = null, CancellationToken cancellation = default);
 
     /// <summary>Changes the settings of a keyspace. Returns Unchanged if it has them, and fails with KeyspaceNotFound if it does not exist.</summary>
-    ValueTask<CommitResult> UpdateAsync(string name, KeyspaceSettings settings, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This catalog was written for an earlier version.");
+    ValueTask<CommitResult> UpdateAsync(string name, KeyspaceSettings settings, CancellationToken cancellation = default);
 
     /// <summary>Deletes a keyspace and all its keys. Fails with KeyspaceNotFound if it does not exist.</summary>
     ValueTask<CommitResult> DeleteAsync(string name, CancellationToken cancellation = default);
@@ -140,8 +136,7 @@ public interface ICatalog
     /// </summary>
     /// <param name="into">The keyspace that gets the keys; null for one of the same name.</param>
     /// <param name="progress">Is told how many keys are done.</param>
-    ValueTask<UndeleteResult> UndeleteAsync(string name, string? into = null, IProgress<long>? progress = null, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This catalog was written for an earlier version.");
+    ValueTask<UndeleteResult> UndeleteAsync(string name, string? into = null, IProgress<long>? progress = null, CancellationToken cancellation = default);
 
     /// <summary>Returns a keyspace with its settings, or null if it does not exist.</summary>
     ValueTask<KeyspaceInfo?> FindAsync(string name, ReadOptions? options = null, CancellationToken cancellation = default);
@@ -153,14 +148,11 @@ public interface ICatalog
     /// <param name="prefix">Only names that start with it; empty for all.</param>
     /// <param name="after">Only names after this one: <see cref="KeyspacePage.Next"/> of the previous page. Null for the first page.</param>
     /// <param name="limit">Maximum number of keyspaces, 1 to 10,000.</param>
-    ValueTask<KeyspacePage> ListPageAsync(string prefix, string? after, int limit, ReadOptions? options = null, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This catalog was written for an earlier version.");
+    ValueTask<KeyspacePage> ListPageAsync(string prefix, string? after, int limit, ReadOptions? options = null, CancellationToken cancellation = default);
 
     /// <summary>
     /// Reads who changed what, in all keyspaces, the newest first, as far back as the change log reaches. A page takes bounded time: it can be empty and still not
     /// be the last. A principal without the right to audit gets only what it may change, and AccessDenied if that is nothing.
-    /// Fails with InvalidRequest if the node has a version that does not know it.
     /// </summary>
-    ValueTask<AuditPage> ReadAuditPageAsync(AuditFilter? filter = null, CancellationToken cancellation = default) =>
-        throw new NotSupportedException("This catalog was written for an earlier version.");
+    ValueTask<AuditPage> ReadAuditPageAsync(AuditFilter? filter = null, CancellationToken cancellation = default);
 }

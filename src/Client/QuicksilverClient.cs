@@ -179,8 +179,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     internal async Task<NodeHealth> AskHealthAsync(TimeSpan limit, CancellationToken cancellation)
     {
         var session = await _link.ConnectAsync(limit, cancellation).ConfigureAwait(false);
-        return await HealthQuestion.OfNodes(Requests.Time).AskAsync(session)
-            .WaitOrAbandonAsync(session, limit, Requests.Time, cancellation).ConfigureAwait(false);
+        return await session.AskHealthAsync().WaitOrAbandonAsync(session, limit, Requests.Time, cancellation).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

@@ -27,15 +27,11 @@ public interface INodeCalls
     /// <summary>As <see cref="IKeyspaceGrain.Watch"/>.</summary>
     ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation = default);
 
-    /// <summary>As <see cref="IKeyspaceGrain.History"/>. Throws <see cref="QuicksilverException"/> (InvalidRequest) where the node does not know it.</summary>
-    ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation = default) => throw HistoryUnknown();
+    /// <summary>As <see cref="IKeyspaceGrain.History"/>.</summary>
+    ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation = default);
 
-    /// <summary>As <see cref="ICatalogGrain.Audit"/>. Throws <see cref="QuicksilverException"/> (InvalidRequest) where the node does not know it.</summary>
-    ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation = default) => throw HistoryUnknown();
-
-    /// <summary>What is said of a node that cannot answer <see cref="HistoryAsync"/> or <see cref="AuditAsync"/>.</summary>
-    static QuicksilverException HistoryUnknown(Exception? inner = null) =>
-        new(QuicksilverErrorCode.InvalidRequest, "Reading the past is not supported by this node's version. Upgrade the node, or use another one.", inner: inner);
+    /// <summary>As <see cref="ICatalogGrain.Audit"/>.</summary>
+    ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation = default);
 
     /// <summary>As <see cref="IShardGrain.CommitMany"/>.</summary>
     ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation = default);

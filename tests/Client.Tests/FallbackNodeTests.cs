@@ -21,7 +21,7 @@ public sealed class FallbackNodeTests
     {
         var (time, state, asked) = (new FakeTimeProvider(), "", 0);
         await using var link = new Link();
-        var node = new FallbackNode(link.Current, link, new(time), null, new(_ => AskAsync(), _ => throw new NotSupportedException(), time), time);
+        var node = new FallbackNode(link.Current, link, new(time), null, _ => AskAsync(), time);
         var answers = new List<ReadStatus>();
         foreach (var next in states.Split(' '))
         {

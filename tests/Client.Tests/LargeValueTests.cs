@@ -30,7 +30,7 @@ public sealed class LargeValueTests : IAsyncDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private sealed class Node : TestNode, INodeCalls
+    private sealed class Node : TestNode
     {
         private int _waiting;
         private int _commits;
@@ -101,7 +101,7 @@ public sealed class LargeValueTests : IAsyncDisposable
 
         private void WriteReference(ByteWriter rows) => ReadBlocks.WriteFound(rows, new(new(5), default, default, Value.ToArray(), isReference: true));
 
-        public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
+        public override ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
         {
             if (IsReplaced)
             {

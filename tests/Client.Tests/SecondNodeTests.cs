@@ -27,10 +27,9 @@ public sealed class SecondNodeTests : IAsyncDisposable
     public SecondNodeTests()
     {
         string[] gateways = [.. _nodes.Keys];
-        var health = new HealthQuestion(session => ((Node)session.Node).HealthAsync(), session => session.Node.PingAsync().AsTask(), _time);
         _dialer = new(_nodes);
         _first = new(new() { Gateways = gateways }, new(() => gateways, _time), _dialer, _time, NullLoggerFactory.Instance);
-        _spare = new(_first, gateways, _dialer, new(_time), _time, NullLogger.Instance) { Health = health };
+        _spare = new(_first, gateways, _dialer, new(_time), _time, NullLogger.Instance) { Health = session => ((Node)session.Node).HealthAsync() };
         _links = new(_first, _spare, () => _isTransferring, _time, NullLogger.Instance);
         _requests = new(_links, new() { Deadline = TimeSpan.FromHours(1) }, _time);
         _first.Start();

@@ -27,7 +27,7 @@ public sealed class UndoTests : IAsyncDisposable
 
     private IKeyspaceHistory History => _client.Keyspace("flags").History;
 
-    private sealed class Node : TestNode, INodeCalls
+    private sealed class Node : TestNode
     {
         private int _commits;
 
@@ -47,7 +47,7 @@ public sealed class UndoTests : IAsyncDisposable
         public override ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
             new(new ScanAnswer(ReadStatus.Ok, s_now, new(default(DeleteAllowance).ToBytes()), default, null));
 
-        public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
+        public override async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
         {
             await Task.Yield();
             return new(ReadStatus.Ok, s_now, Changes(request.UpTo), default, new(9), default, HistoryEnd.Asked, new(1), null);

@@ -160,7 +160,7 @@ public sealed class ClusterTests(SharedCluster shared)
 
         public Task<ClusterStatus> NodesAsync(RegionName region, CancellationToken cancellation) => throw new NotSupportedException();
 
-        public Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => throw new NotSupportedException();
 
         public Client.QuicksilverClient Connect(RegionName region, TimeSpan deadline) => throw new NotSupportedException();
 

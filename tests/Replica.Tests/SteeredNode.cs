@@ -55,6 +55,10 @@ internal sealed class SteeredNode(NodeStore store) : INodeCalls, ILink, IHubRead
 
     public ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(ListKeyspacesRequest request, CancellationToken cancellation) => throw new NotSupportedException();
 
+    public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+
+    public ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+
     public ValueTask<CommitManyAnswer> CommitKeyspacesAsync(CommitManyRequest request, CancellationToken cancellation) => throw new NotSupportedException();
 
     public ValueTask<LinkSession> ConnectAsync(TimeSpan timeout, CancellationToken cancellation) => new(Current!);

@@ -25,7 +25,6 @@ internal static class RolloutReports
                 if (!run.Json)
                 {
                     WriteRings(run, name, state);
-                    await StrandedReaders.WarnAsync(run, name);
                     await RingReach.ReportAsync(run, name, ReadOptions.Session);
                 }
 

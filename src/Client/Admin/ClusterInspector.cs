@@ -152,11 +152,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
 
         async Task<string?> TellAsync(LinkSession session, ClusterUuid cluster)
         {
-            if (session.FindRoster() is not { } roster)
-            {
-                return $"{session.Hello.Node} runs version 0.1.";
-            }
-
+            var roster = session.Grains.GetGrain<IRosterGrain>(0);
             await roster.Exchange(cluster, [entry with { IsRetired = true }]).WaitOrAbandonAsync(session).ConfigureAwait(false);
             return null;
         }

@@ -327,13 +327,13 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         return patient <= ConnectTimeout || timeout <= ConnectTimeout ? ConnectTimeout : patient < timeout ? patient : timeout;
     }
 
-    /// <summary>What the hub knows of regions; null from others, and from older builds.</summary>
+    /// <summary>What the hub knows of regions; null from other nodes.</summary>
     private static async Task<Overview?> LookAsync(LinkSession session, Action<QuicksilverException> onRefused)
     {
         try
         {
-            return session.Hello.Role == NodeRole.Hub && session.FindOverview() is { } overview
-                ? await overview.Look().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false)
+            return session.Hello.Role == NodeRole.Hub
+                ? await session.Grains.GetGrain<IOverviewGrain>(0).Look().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false)
                 : null;
         }
         catch (QuicksilverException e)
@@ -348,12 +348,12 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         }
     }
 
-    /// <summary>The roster of a node; empty from older builds.</summary>
+    /// <summary>The roster of a node; empty if it does not answer.</summary>
     private static async Task<RosterEntry[]> ListAsync(LinkSession session, Action<QuicksilverException> onRefused)
     {
         try
         {
-            return session.FindRoster() is { } roster ? await roster.List().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false) : [];
+            return await session.Grains.GetGrain<IRosterGrain>(0).List().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
         }
         catch (QuicksilverException e)
         {

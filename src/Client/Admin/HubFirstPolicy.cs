@@ -11,7 +11,6 @@ internal sealed class HubFirstPolicy : GatewayPolicy
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     private readonly KnownGateways _known;
-    private readonly HealthQuestion _health;
     private LinkSession? _current;
 
     /// <param name="gateways">Those that are configured.</param>
@@ -19,7 +18,6 @@ internal sealed class HubFirstPolicy : GatewayPolicy
         : base(() => [.. known.Hub, .. gateways, .. known.Regions], time)
     {
         _known = known;
-        _health = new(static session => session.Grains.GetGrain<IClusterGrain>(0).Health().AsTask(), static session => session.Node.PingAsync().AsTask(), time);
     }
 
     /// <inheritdoc/>
@@ -56,7 +54,7 @@ internal sealed class HubFirstPolicy : GatewayPolicy
     {
         try
         {
-            return (await _health.AskAsync(session).WaitOrAbandonAsync(AskTimeout, Time, stop).ConfigureAwait(false)).NotReady is null;
+            return (await session.AskHealthAsync().WaitOrAbandonAsync(AskTimeout, Time, stop).ConfigureAwait(false)).NotReady is null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -21,30 +21,8 @@ internal sealed class NodeHashes(ClusterWalk visit, Revision at, Action<double>?
     public async Task<List<StateHashAnswer>> OfAsync(NodeStatus node, PinAnswer pin, HashKind[] kinds, CancellationToken cancellation)
     {
         List<StateHashAnswer> answers = [];
-        var (polls, hasPolled) = (pin.CanPoll, false);
-        async Task<StateHashAnswer> CallAsync(HashKind kind, bool keepPin)
-        {
-            var grain = visit.GrainOf(node);
-            try
-            {
-                if (polls)
-                {
-                    var polled = await PollAsync(() => grain.PollHash(pin.Pin, at, kind.Keyspaces, kind.ByStubs, keepPin, cancellation))
-                        .ConfigureAwait(false);
-                    hasPolled = true;
-                    return polled;
-                }
-            }
-            catch (Exception e) when (!hasPolled && e is not (OutOfMemoryException or OperationCanceledException or TimeoutException))
-            {
-                // The node knows the method, but the older gateway before it may not.
-                polls = false;
-            }
-
-            return await (kind.ByStubs
-                ? grain.StubHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)
-                : grain.StateHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)).ConfigureAwait(false);
-        }
+        Task<StateHashAnswer> CallAsync(HashKind kind, bool keepPin) =>
+            PollAsync(() => visit.GrainOf(node).PollHash(pin.Pin, at, kind.Keyspaces, kind.ByStubs, keepPin, cancellation));
 
         _shares[node.Node] = 0;
         while (answers.Count < kinds.Length)

@@ -19,12 +19,11 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
     /// <summary>Older figures are waited for: while they are wanted, a region reports every 2 s.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(5);
 
-    /// <summary>Regions that did not tell of their nodes: of older builds, perhaps. They are not waited for again.</summary>
+    /// <summary>Regions that did not tell of their nodes in time. They are not waited for again.</summary>
     private readonly HashSet<RegionName> _mute = [];
 
     /// <summary>
-    /// All regions with their nodes. Those that did not report them in time are left out, and all where there are few, and where the hub
-    /// does not know the question.
+    /// All regions with their nodes. Those that did not report them in time are left out, and all if there are few.
     /// </summary>
     /// <param name="overview">What the hub has said of regions.</param>
     public async Task<IReadOnlyCollection<RegionOverview>> ReadAsync(
@@ -51,13 +50,9 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
         LinkSession session, Func<RegionName, bool> isWanted, Func<RegionOverview, bool> isRecent, long last, CancellationToken cancellation)
     {
         var told = new Dictionary<RegionName, RegionOverview>();
-        if (session.FindOverview() is not { } hub)
-        {
-            return told.Values;
-        }
-
         try
         {
+            var hub = session.Grains.GetGrain<IOverviewGrain>(0);
             while (true)
             {
                 var overview = await hub.LookAtNodes([.. told.Keys]).AsTask()
@@ -87,7 +82,7 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            // An older hub, or one that has gone: whoever is not told of is asked.
+            // The hub has gone: the regions that it has not reported are asked.
             return told.Values;
         }
     }

@@ -20,7 +20,6 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _looking = new(1);
     private readonly KnownGateways _known = new();
-    private readonly RateMeter _writes = new(time);
     private AdminConnection? _connection;
     private volatile Seen? _last;
 
@@ -62,9 +61,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
 
     private async Task<Overview> LookAsync(LinkSession session, CancellationToken cancellation)
     {
-        var overview = session.FindOverview() is { } grain
-            ? await CallAsync(session, grain.Look().AsTask(), cancellation).ConfigureAwait(false)
-            : await WalkAsync(cancellation).ConfigureAwait(false);
+        var overview = await CallAsync(session, session.Grains.GetGrain<IOverviewGrain>(0).Look().AsTask(), cancellation).ConfigureAwait(false);
         overview = session.Hello.Role == NodeRole.Hub ? overview : WithOthers(overview);
         _known.Learn(overview);
         _last = new(overview, time.GetTimestamp());
@@ -83,27 +80,14 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     }
 
     /// <summary>
-    /// How one node was over the last minutes; null if it has a version that does not keep it. Throws as <see cref="NodesAsync"/>.
+    /// How one node was over the last minutes. Throws as <see cref="NodesAsync"/>.
     /// </summary>
     /// <param name="region">Where the node is.</param>
     /// <param name="node">As <see cref="NodesAsync"/> names it.</param>
-    public async Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation)
+    public async Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation)
     {
         var session = await ConnectAsync(region, cancellation).ConfigureAwait(false);
-        return await CallAsync(session, AskAsync(), cancellation).ConfigureAwait(false);
-
-        async Task<NodeTrend?> AskAsync()
-        {
-            try
-            {
-                return await session.Grains.GetGrain<INodeGrain>(node.Value).Trend().ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                // What Orleans says of a method that the other side does not have.
-                return null;
-            }
-        }
+        return await CallAsync(session, session.Grains.GetGrain<INodeGrain>(node.Value).Trend().AsTask(), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>As <see cref="SteeringCommand.RunAsync(LinkSession, NodeId?, TimeProvider, CancellationToken)"/>. Throws as <see cref="NodesAsync"/>.</summary>
@@ -178,13 +162,6 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         {
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{session.Gateway} did not answer: {Diagnosis.InShort(e.Message)}", WriteOutcome.NotAWrite, e);
         }
-    }
-
-    /// <summary>Nodes of an older build gather nothing: each cluster is asked, over links that stay.</summary>
-    private async Task<Overview> WalkAsync(CancellationToken cancellation)
-    {
-        var walk = await Connection.WalkAsync(ConnectTimeout, null, cancellation).ConfigureAwait(false);
-        return OverviewSummary.Of(walk.ToInspection(), _writes.Of(walk.Nodes.Max(node => node.Position.Revision.Value)));
     }
 
     /// <summary>A region knows only those below it. The others are shown as they were when the hub was asked last.</summary>

@@ -59,10 +59,9 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
         GatewayLinkOptions options, TimeSpan returnAfter, Func<ClusterUuid> own, Random random, IGatewayDialer dialer, TimeProvider time, ILoggerFactory loggers,
         Func<AnswerContext, bool>? isReplaced = null, bool staysWhenPaused = false)
     {
-        var health = HealthQuestion.OfNodes(time);
         return new(
             Checked(options, time, loggers),
-            new ReadinessPolicy(options.Gateways, returnAfter, health.AskAsync, own, random, time, loggers.CreateLogger<ReadinessPolicy>())
+            new ReadinessPolicy(options.Gateways, returnAfter, static session => session.AskHealthAsync(), own, random, time, loggers.CreateLogger<ReadinessPolicy>())
             {
                 IsReplaced = isReplaced, StaysWhenPaused = staysWhenPaused,
             },

@@ -36,31 +36,12 @@ internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
         _keyspaces[keyspace.Value].Watch(request, cancellation);
 
     /// <inheritdoc/>
-    public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
-    {
-        try
-        {
-            return await _keyspaces[keyspace.Value].History(request, cancellation).ConfigureAwait(false);
-        }
-        catch (TypeLoadException e)
-        {
-            // What Orleans says of a method that the other side does not have.
-            throw INodeCalls.HistoryUnknown(e);
-        }
-    }
+    public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) =>
+        _keyspaces[keyspace.Value].History(request, cancellation);
 
     /// <inheritdoc/>
-    public async ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation)
-    {
-        try
-        {
-            return await grains.GetGrain<ICatalogGrain>(0).Audit(request, cancellation).ConfigureAwait(false);
-        }
-        catch (TypeLoadException e)
-        {
-            throw INodeCalls.HistoryUnknown(e);
-        }
-    }
+    public ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation) =>
+        grains.GetGrain<ICatalogGrain>(0).Audit(request, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>

@@ -60,12 +60,12 @@ internal sealed class DeleteGuard(IKeyspace keyspace, bool overrides, bool hasAl
         }
     }
 
-    /// <summary>If the hub does not tell the limits, the caller may still have the right to read the guards.</summary>
+    /// <summary>The hub tells the limits only to writers. The caller of a dry run may still have the right to read the guards.</summary>
     private async Task<GuardVerdict> JudgeByRowAsync(KeyspaceClient own, Counts counts)
     {
-        if (await GuardReads.ReadRowAsync(own.Client, own.Name, !hasAllRights, cancellation).ConfigureAwait(false) is not { } row)
+        if (await GuardReads.ReadRowAsync(own.Client, own.Name, isPrincipal: true, cancellation).ConfigureAwait(false) is not { } row)
         {
-            return hasAllRights ? GuardVerdict.Permitted : GuardVerdict.Unknown;
+            return GuardVerdict.Unknown;
         }
 
         var verdict = await CompareAsync(own, DeleteLimits.Read(row.Span), counts).ConfigureAwait(false);

@@ -6,7 +6,7 @@ namespace Quicksilver.Client;
 /// <summary>The reads by which a client learns the guards of a keyspace.</summary>
 internal static class GuardReads
 {
-    /// <summary>Null if the caller may not write, or if the hub or a node on the route to it has a version before 0.7.</summary>
+    /// <summary>Null if the caller may not write.</summary>
     public static async Task<DeleteAllowance?> AskHubAsync(KeyspaceClient keyspace, bool countsKeys, CancellationToken cancellation)
     {
         var (client, options) = (keyspace.Client, ReadOptions.Linearizable);
@@ -19,7 +19,7 @@ internal static class GuardReads
                 options, client.Requests.Begin(), cancellation).ConfigureAwait(false);
             return DeleteAllowance.Read(answer.Rows.Span);
         }
-        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.AccessDenied)
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
         {
             return null;
         }

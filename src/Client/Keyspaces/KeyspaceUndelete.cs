@@ -109,10 +109,7 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
             ReadOptions.Linearizable, client.Requests.Begin(), cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
-            // Earlier versions tell a principal that the catalog does not exist.
-            throw answer.Status == ReadStatus.KeyspaceNotFound
-                ? new(QuicksilverErrorCode.AccessDenied, "Before version 0.4, nodes show a deleted keyspace only to a certificate.")
-                : ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
+            throw ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
         }
 
         _deletedAt = answer.End != HistoryEnd.Log

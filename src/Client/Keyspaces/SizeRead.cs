@@ -30,17 +30,10 @@ internal static class SizeRead
     private static async ValueTask<MeasuredSize> AskAsync(
         KeyspaceClient keyspace, byte[] prefix, ReadOptions options, Deadline deadline, CancellationToken cancellation)
     {
-        try
-        {
-            var answer = await keyspace.ReadAsync(
-                (found, node) => node.ScanAsync(
-                    found.Id, new(keyspace.Client.SessionState.Require(options), new(prefix), default, default, 1, default) { Flags = ScanFlags.Size }),
-                options, deadline, cancellation).ConfigureAwait(false);
-            return MeasuredSize.Read(answer.Rows.Span);
-        }
-        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.InvalidRequest)
-        {
-            throw new QuicksilverException(e.Code, "The node or its hub has a version before 0.6, which does not count keys. Upgrade it.", e.Outcome, e);
-        }
+        var answer = await keyspace.ReadAsync(
+            (found, node) => node.ScanAsync(
+                found.Id, new(keyspace.Client.SessionState.Require(options), new(prefix), default, default, 1, default) { Flags = ScanFlags.Size }),
+            options, deadline, cancellation).ConfigureAwait(false);
+        return MeasuredSize.Read(answer.Rows.Span);
     }
 }

@@ -175,37 +175,21 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             message.Time = time.Value;
         }
 
-        try
+        var answer = await CallAsync(node.HistoryAsync(message, Options(cancellation))).ConfigureAwait(false);
+        return new(
+            (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Changes.ToPayload(), answer.Authors.ToPayload(), new(answer.From), new(answer.Next),
+            (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem())
         {
-            var answer = await CallAsync(node.HistoryAsync(message, Options(cancellation))).ConfigureAwait(false);
-            return new(
-                (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Changes.ToPayload(), answer.Authors.ToPayload(), new(answer.From), new(answer.Next),
-                (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem())
-            {
-                CompleteFrom = answer.HasCompleteFrom ? new Revision(answer.CompleteFrom) : null,
-                Skew = TimeSpan.FromMilliseconds(answer.SkewMs),
-            };
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw INodeCalls.HistoryUnknown(e);
-        }
+            CompleteFrom = answer.HasCompleteFrom ? new Revision(answer.CompleteFrom) : null,
+            Skew = TimeSpan.FromMilliseconds(answer.SkewMs),
+        };
     }
 
     public async Task ReportAsync(ReportRequest report, CancellationToken cancellation) =>
         await CallAsync(node.ReportAsync(report, Options(cancellation))).ConfigureAwait(false);
 
-    public async ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation)
-    {
-        try
-        {
-            return (await CallAsync(node.AuditAsync(request.ToWire(), Options(cancellation))).ConfigureAwait(false)).ToAnswer();
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, AuditRequest.NeedsVersion, inner: e);
-        }
-    }
+    public async ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation) =>
+        (await CallAsync(node.AuditAsync(request.ToWire(), Options(cancellation))).ConfigureAwait(false)).ToAnswer();
 
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
         SendAsync(new() { IsTransactions = true, Keyspace = shard.Keyspace.Value, Shard = shard.Number }, request, cancellation);

@@ -51,7 +51,7 @@ internal sealed class ClientReports(
         }
     }
 
-    /// <summary>Looks a keyspace up until it is staged: no answer tells that to an idle application, and no node of version 0.3.</summary>
+    /// <summary>Looks a keyspace up until it is staged: no answer tells that to an idle application.</summary>
     public void AwaitStaging(KeyspaceReports keyspace)
     {
         lock (_gate)
@@ -99,12 +99,12 @@ internal sealed class ClientReports(
                 return ReportDelivery.Accepted;
             }
 
-            if (!OrleansTransport.IsSupported || session.FindReports() is not { } grain)
+            if (!OrleansTransport.IsSupported || session.Node is not GrainCalls)
             {
                 return ReportDelivery.Skipped;
             }
 
-            var message = request.ToReport();
+            var (grain, message) = (session.Grains.GetGrain<IReportGrain>(0), request.ToReport());
             problem = await grain.Take(replica?.NameOf(message.Cursor.Keyspace, keyspace) ?? keyspace, message).AsTask()
                 .WaitOrAbandonAsync(session, options.Deadline, client.Requests.Time, limit).ConfigureAwait(false);
         }

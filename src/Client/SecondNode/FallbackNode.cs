@@ -10,7 +10,7 @@ namespace Quicksilver.Client;
 /// <param name="tables">The session of the tables, which never writes.</param>
 /// <param name="firstHealth">What the first node has said last; null if it has not answered.</param>
 internal sealed class FallbackNode(
-    LinkSession fallback, ILink first, Session tables, NodeHealth? firstHealth, HealthQuestion health, TimeProvider time)
+    LinkSession fallback, ILink first, Session tables, NodeHealth? firstHealth, Func<LinkSession, Task<NodeHealth>> health, TimeProvider time)
     : INodeCalls
 {
     /// <summary>An answer waits this long for that of the first node, so that the first node is rarely asked.</summary>
@@ -73,7 +73,7 @@ internal sealed class FallbackNode(
             return;
         }
 
-        var answer = health.AskAsync(own);
+        var answer = health(own);
         answer.ObserveException();
         await ((Task)answer).WaitAsync(AnswerLimit, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!answer.IsCompleted)
@@ -105,6 +105,11 @@ internal sealed class FallbackNode(
 
     ValueTask<ScanAnswer> INodeCalls.ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
         throw new NotSupportedException();
+
+    ValueTask<HistoryAnswer> INodeCalls.HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) =>
+        throw new NotSupportedException();
+
+    ValueTask<AuditAnswer> INodeCalls.AuditAsync(AuditRequest request, CancellationToken cancellation) => throw new NotSupportedException();
 
     ValueTask<CommitManyAnswer> INodeCalls.CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
         throw new NotSupportedException();

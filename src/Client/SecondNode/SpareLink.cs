@@ -55,7 +55,7 @@ internal sealed partial class SpareLink(
         Down,
     }
 
-    public HealthQuestion Health { get; init; } = HealthQuestion.OfNodes(time);
+    public Func<LinkSession, Task<NodeHealth>> Health { get; init; } = static session => session.AskHealthAsync();
 
     /// <summary>The spare in the first node's region. If it is set, this link has a session only while that one has none.</summary>
     public SpareLink? InPlaceOf { get; init; }
@@ -235,7 +235,7 @@ internal sealed partial class SpareLink(
     {
         try
         {
-            return await Health.AskAsync(session).WaitOrAbandonAsync(AskTimeout, time, _stop.Token).ConfigureAwait(false);
+            return await Health(session).WaitOrAbandonAsync(AskTimeout, time, _stop.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

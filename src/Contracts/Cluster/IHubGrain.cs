@@ -129,7 +129,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     /// would stop for good. Never goes back.
     /// </summary>
     [Alias("Upgrade"), AlwaysInterleave, ResponseTimeout("00:00:10")]
-    Task<HubChangeAnswer> Upgrade() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Upgrade)}.");
+    Task<HubChangeAnswer> Upgrade();
 
     /// <summary>
     /// A node that is no member, is invited, and has a copy of the state, asks to become one. Begins it and answers at once; the node
@@ -140,8 +140,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>As <see cref="Join"/>, by a node that says what its build can do: a hub above the first feature level takes no other.</summary>
     [Alias("JoinAs"), AlwaysInterleave]
-    Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(JoinAs)}.");
+    Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel);
 
     /// <summary>
     /// Declares a restore a mistake, at the member that answers; needs no leader. The other members and the regions learn it from there.
@@ -150,8 +149,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     /// <param name="history">That of the restored hub.</param>
     /// <param name="isDryRun">Only answers whether it would be refused.</param>
     [Alias("DismissRestore"), AlwaysInterleave, ResponseTimeout("00:00:15")]
-    Task<HubChangeAnswer> DismissRestore(HistoryId history, bool isDryRun) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(DismissRestore)}.");
+    Task<HubChangeAnswer> DismissRestore(HistoryId history, bool isDryRun);
 
     /// <summary>
     /// Sets the hub's time back to the clocks of its members, if it is ahead of them. Refused if they differ from the caller's clock.
@@ -159,15 +157,14 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     /// </summary>
     /// <param name="callerClock">The caller's wall clock.</param>
     [Alias("CorrectTime"), AlwaysInterleave, ResponseTimeout("00:00:10")]
-    Task<HubChangeAnswer> CorrectTime(LogTime callerClock) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(CorrectTime)}.");
+    Task<HubChangeAnswer> CorrectTime(LogTime callerClock);
 
     /// <summary>
     /// Moves each member that answers to the Raft address in its own <c>Hub:Members</c>; needs no leader. Refused if a member still runs
     /// at its old address. May be repeated.
     /// </summary>
     [Alias("Move"), AlwaysInterleave, ResponseTimeout("00:00:10")]
-    Task<HubMoveAnswer> Move() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Move)}.");
+    Task<HubMoveAnswer> Move();
 
     /// <summary>Progress of the node that answers. To copy it, pull its log up to exactly this position.</summary>
     [Alias("Progress"), AlwaysInterleave]

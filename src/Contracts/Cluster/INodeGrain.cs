@@ -11,7 +11,7 @@ public sealed record PinAnswer(
     [property: Id(2)] LogPosition Position,
     [property: Id(3)] string? Problem)
 {
-    /// <summary>The node knows <see cref="INodeGrain.PollHash"/>.</summary>
+    /// <summary>Always true for a pin. Without it, <c>qs</c> of version 0.7 would not call <see cref="INodeGrain.PollHash"/>.</summary>
     [Id(4)] internal bool CanPoll { get; init; }
 }
 
@@ -34,7 +34,7 @@ public sealed record StateHashAnswer(
 [GenerateSerializer, Immutable, Alias("qs.NodeSample")]
 public readonly record struct NodeSample([property: Id(0)] Revision Revision, [property: Id(1)] TimeSpan? Lag, [property: Id(2)] long Reads)
 {
-    /// <summary>Null if it is not known, and from older nodes.</summary>
+    /// <summary>Null if it is not known.</summary>
     [Id(3)]
     internal long? LagRevisions { get; init; }
 }
@@ -58,9 +58,9 @@ public interface INodeGrain : IGrainWithStringKey, IExternalContract
     [Alias("Status"), AlwaysInterleave]
     ValueTask<NodeStatus> Status();
 
-    /// <summary>How the node was. Earlier builds do not know it.</summary>
+    /// <summary>How the node was.</summary>
     [Alias("Trend"), AlwaysInterleave]
-    ValueTask<NodeTrend> Trend() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Trend)}.");
+    ValueTask<NodeTrend> Trend();
 
     /// <summary>
     /// Pins the current View. To compare nodes while writes go on: pin all, take the greatest revision R of the pins, and ask
@@ -79,17 +79,14 @@ public interface INodeGrain : IGrainWithStringKey, IExternalContract
 
     /// <summary>
     /// As <see cref="StateHash"/>, with the length and the hash of each value in place of the value: a node of a sharded region has no more than that of some.
-    /// Earlier builds do not know it.
     /// </summary>
     [Alias("StubHash"), AlwaysInterleave, ResponseTimeout("00:02:00")]
-    Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation = default) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(StubHash)}.");
+    Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation = default);
 
     /// <summary>
     /// As <see cref="StateHash"/> or <see cref="StubHash"/>, without their time limit: the first call starts the hash, and each waits
-    /// some seconds for it. Repeat the call until the answer has no <see cref="StateHashAnswer.Share"/>. Earlier builds do not know it.
+    /// some seconds for it. Repeat the call until the answer has no <see cref="StateHashAnswer.Share"/>.
     /// </summary>
     [Alias("PollHash"), AlwaysInterleave, ResponseTimeout("00:00:30")]
-    Task<StateHashAnswer> PollHash(long pin, Revision at, string[]? keyspaces, bool byStubs, bool keepPin, CancellationToken cancellation = default) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(PollHash)}.");
+    Task<StateHashAnswer> PollHash(long pin, Revision at, string[]? keyspaces, bool byStubs, bool keepPin, CancellationToken cancellation = default);
 }

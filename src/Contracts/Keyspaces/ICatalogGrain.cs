@@ -46,10 +46,10 @@ public interface ICatalogGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>
     /// Who changed what, the newest first. Looks at a bounded part of the change log: an answer may have nothing and still say where to
-    /// go on, at any node. Earlier builds do not know it.
+    /// go on, at any node.
     /// </summary>
     [Alias("Audit"), AlwaysInterleave]
-    ValueTask<AuditAnswer> Audit(AuditRequest request, CancellationToken cancellation = default) => throw INodeCalls.HistoryUnknown();
+    ValueTask<AuditAnswer> Audit(AuditRequest request, CancellationToken cancellation = default);
 
     /// <summary>Commits commands that create, update or delete keyspaces. Exceptions as in <see cref="IShardGrain.CommitMany"/>.</summary>
     [Alias("CommitMany"), AlwaysInterleave, ResponseTimeout("00:00:10")]

@@ -19,8 +19,8 @@ public interface IKeyspaceGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>
     /// Changes that are in the change log, the newest first. Looks at a bounded number of them: an answer may have none and still say where to go on, at
-    /// any node. Earlier builds do not know it.
+    /// any node.
     /// </summary>
     [Alias("History"), AlwaysInterleave]
-    ValueTask<HistoryAnswer> History(HistoryRequest request, CancellationToken cancellation = default) => throw INodeCalls.HistoryUnknown();
+    ValueTask<HistoryAnswer> History(HistoryRequest request, CancellationToken cancellation = default);
 }

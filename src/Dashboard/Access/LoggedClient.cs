@@ -67,6 +67,10 @@ internal sealed class LoggedCatalog(ICatalog catalog, LoggedClient log) : ICatal
         log.RunAsync("update keyspace", name, [], null, () => catalog.UpdateAsync(name, settings, cancellation));
 
     /// <inheritdoc/>
+    public ValueTask<UndeleteResult> UndeleteAsync(string name, string? into, IProgress<long>? progress, CancellationToken cancellation) =>
+        throw new NotSupportedException("The dashboard does not undelete keyspaces.");
+
+    /// <inheritdoc/>
     public ValueTask<CommitResult> DeleteAsync(string name, CancellationToken cancellation) =>
         log.RunAsync("delete keyspace", name, [], null, () => catalog.DeleteAsync(name, cancellation));
 

@@ -16,6 +16,9 @@ internal sealed class LoggedKeyspace(IKeyspace keyspace, LoggedClient log) : IKe
     public IKeyspaceHistory History => log.Name(keyspace.History);
 
     /// <inheritdoc/>
+    public void Reject(Key key, Entry? entry, string reason) => keyspace.Reject(key, entry, reason);
+
+    /// <inheritdoc/>
     public ValueTask<CommitResult> PutAsync(Key key, ReadOnlyMemory<byte> value, WriteOptions? options, CancellationToken cancellation) =>
         RunAsync("put", [key], Text(options), () => keyspace.PutAsync(key, value, options, cancellation));
 

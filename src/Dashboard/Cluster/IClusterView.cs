@@ -15,7 +15,7 @@ internal interface IClusterView : IAsyncDisposable
     Task<ClusterStatus> NodesAsync(RegionName region, CancellationToken cancellation);
 
     /// <summary>As <see cref="OverviewReader.TrendAsync"/>.</summary>
-    Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation);
+    Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation);
 
     /// <summary>As <see cref="OverviewReader.Borrow"/>.</summary>
     QuicksilverClient Connect(RegionName region, TimeSpan deadline);
@@ -38,7 +38,7 @@ internal sealed class ClusterView(DashboardOptions options, TimeProvider time, I
     public Task<ClusterStatus> NodesAsync(RegionName region, CancellationToken cancellation) => _reader.NodesAsync(region, cancellation);
 
     /// <inheritdoc/>
-    public Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => _reader.TrendAsync(region, node, cancellation);
+    public Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => _reader.TrendAsync(region, node, cancellation);
 
     /// <inheritdoc/>
     public QuicksilverClient Connect(RegionName region, TimeSpan deadline) => _reader.Borrow(region, deadline);

@@ -62,10 +62,9 @@ internal sealed class OverviewFeed : IAsyncDisposable
         try
         {
             var nodes = (await _view.NodesAsync(region, cancellation).ConfigureAwait(false)).Nodes;
-            if (nodes.MaxBy(one => isHub ? one.Uptime : one.Lag) is { } node
-                && await _view.TrendAsync(region, node.Node, cancellation).ConfigureAwait(false) is { } recorded)
+            if (nodes.MaxBy(one => isHub ? one.Uptime : one.Lag) is { } node)
             {
-                _trend.Add(recorded, isHub);
+                _trend.Add(await _view.TrendAsync(region, node.Node, cancellation).ConfigureAwait(false), isHub);
             }
         }
         catch (Exception e) when (e is not OutOfMemoryException)

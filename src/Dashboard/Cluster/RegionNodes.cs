@@ -35,7 +35,7 @@ internal sealed class RegionNodes(IClusterView view, OverviewFeed feed, TimeProv
         }
 
         var trend = await view.TrendAsync(RegionName.Parse(name), found.Node, cancellation).ConfigureAwait(false);
-        return JsonText.Of(json => Write(json, trend ?? new(TimeSpan.FromSeconds(1), TimeSpan.Zero, [])));
+        return JsonText.Of(json => Write(json, trend));
     }
 
     private async Task<Seen<ClusterStatus>?> FindAsync(string name, CancellationToken cancellation)

@@ -60,7 +60,7 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
     {
         try
         {
-            for (var attempt = 0; attempt < MaxIntroductions && upstream.HasRoster(); attempt++)
+            for (var attempt = 0; attempt < MaxIntroductions; attempt++)
             {
                 var context = await upstream.Node.PingAsync().AsTask().WaitOrAbandonAsync(CallTimeout, time, stop);
                 if (context.Cluster is { IsNone: false } cluster)

@@ -38,6 +38,6 @@ internal sealed class WholeRoster(NodeRoster roster, Func<LinkSession?> upstream
         var hub = session.Hello.Role == NodeRole.Hub
             ? session
             : await targets.ConnectAsync(await targets.ChooseAsync(AdminTarget.Hub, cancellation), cancellation);
-        return hub.FindRoster() is { } grain ? await grain.List() : [];
+        return await hub.Grains.GetGrain<IRosterGrain>(0).List();
     }
 }

@@ -212,24 +212,15 @@ internal sealed partial class UpstreamPolicy(
                 _ = race.IsRunning ? AskCurrentAsync(isUrgent: true) : null;
             }
 
-            asking = AwaitChangeAsync(standby, Relay().Revision, stop);
+            asking = AwaitChangeAsync(standby, Relay().Revision);
         }
 
         return false;
     }
 
-    /// <summary>A node of version 0.4 or older cannot wait for a change. It stays connected for the slower rules.</summary>
-    private async Task<SourceDescription> AwaitChangeAsync(LinkSession standby, Revision revision, CancellationToken stop)
-    {
-        if (standby.Has(ILogHeadGrain.Type))
-        {
-            return await standby.Grains.GetGrain<ILogHeadGrain>(standby.Hello.Node.Value).After(revision, CancellationToken.None).AsTask()
-                .WaitOrAbandonAsync(standby).ConfigureAwait(false);
-        }
-
-        await Task.Delay(DescribeTimeout, Time, stop).ConfigureAwait(false);
-        return await DescribeStandbyAsync(standby).ConfigureAwait(false);
-    }
+    private static async Task<SourceDescription> AwaitChangeAsync(LinkSession standby, Revision revision) =>
+        await standby.Grains.GetGrain<ILogHeadGrain>(standby.Hello.Node.Value).After(revision, CancellationToken.None).AsTask()
+            .WaitOrAbandonAsync(standby).ConfigureAwait(false);
 
     /// <summary>A plain description does not say how much the relay lacks, so it starts no race.</summary>
     private async Task<SourceDescription> DescribeStandbyAsync(LinkSession standby)

@@ -45,7 +45,7 @@ internal sealed class StagedView : IClusterView
             TimeSpan.FromDays(4), 200L << 30, 0, 0, [], [NodeId.Parse("hub-0")], new(804_112)))],
         []));
 
-    public Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => Task.FromResult<NodeTrend?>(new(
+    public Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => Task.FromResult<NodeTrend>(new(
         TimeSpan.FromSeconds(5), TimeSpan.Zero, [.. Enumerable.Range(0, 180).Select(i => new NodeSample(new(1_204_331 + (10 * i)), TimeSpan.FromSeconds(0.4), 6_000 * i))]));
 
     public QuicksilverClient Connect(RegionName region, TimeSpan deadline) => throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "This region is only staged.");

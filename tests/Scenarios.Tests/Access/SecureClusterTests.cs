@@ -222,7 +222,7 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
             await using var link = new GatewayLink(new() { Gateways = [_cluster.Gateway(_cluster.Hubs[0])], Transport = transport }, TimeProvider.System, NullLoggerFactory.Instance);
             link.Start();
             var session = await link.ConnectAsync(TimeSpan.FromSeconds(30), Stop);
-            var hub = session.FindOverview()!;
+            var hub = session.Grains.GetGrain<IOverviewGrain>(0);
             var forged = new RegionOverview(RegionName.Parse("forged"), HealthLevel.Ok, "in sync", null, 1, 0, default, 0, TimeSpan.Zero, 0, [], [], TimeSpan.Zero);
             foreach (var proof in new[] { session.Prove(NodeId.Parse(name)), null })
             {

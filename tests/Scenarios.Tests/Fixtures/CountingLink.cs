@@ -75,6 +75,11 @@ internal sealed class CountingLink(ILink inner) : ILink
         public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
             node.WatchAsync(keyspace, request, cancellation);
 
+        public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) =>
+            node.HistoryAsync(keyspace, request, cancellation);
+
+        public ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation) => node.AuditAsync(request, cancellation);
+
         public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
             node.CommitAsync(shard, request, cancellation);
 

@@ -71,6 +71,8 @@ internal sealed class ObservedLink(QuicksilverClient inner) : ILink, INodeCalls
     public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) =>
         Counted.HistoryAsync(keyspace, request, cancellation);
 
+    public ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
         throw new NotSupportedException();
 

@@ -92,7 +92,7 @@ public sealed class ClientSecondNodeTests(ClientSecondNodeTests.Region region) :
         await Eventually.TrueAsync(
             async () => await client.Catalog.FindAsync("none", cancellation: Stop) is null && client.HasSecondNode, "the second node", Stop);
 
-        async Task<string?> NodeOfAsync(LinkSession session) => (await HealthQuestion.OfNodes(TimeProvider.System).AskAsync(session)).Node;
+        async Task<string?> NodeOfAsync(LinkSession session) => (await session.AskHealthAsync()).Node;
         await Eventually.TrueAsync(
             async () => client.Connection is { } first && client.Requests.Pair!.SpareFor(first) is { } spare
                 && await NodeOfAsync(first) != await NodeOfAsync(spare),
