@@ -19,9 +19,9 @@ var rulesPerGroup = 20
 // The chart copies the labels that Azure's collector removes.
 func relabel(text string) string => replace(text, 'otel_scope_', 'qs_')
 
-// Azure does not document the series ALERTS, by which this alert outlasts the series of its hub. The recorded sites last a day.
+// Azure does not document the series ALERTS, by which this alert outlasts the series of its hub. Here it lasts a day.
 func translate(expression string) string =>
-  relabel(replace(expression, 'ALERTS{alertname="QuicksilverNoLeader"}', 'quicksilver:site_share'))
+  relabel(replace(expression, 'ALERTS{alertname="QuicksilverNoLeader"}', 'last_over_time(quicksilver_raft_leader[1d])'))
 
 var source array = loadYamlContent('../prometheus/quicksilver.rules.yml').groups[0].rules
 var records = map(filter(source, rule => contains(rule, 'record')), rule => { record: rule.record, expression: translate(rule.expr) })

@@ -3,36 +3,15 @@
 groups:
   - name: quicksilver
     rules:
-      # The fraction of its hub's members that a site has; 0 if that is unknown. Nodes that are down count for a day.
-      - record: quicksilver:site_share
-        expr: >-
-          count by (cluster, namespace, job, helm_release)
-          (group by (cluster, namespace, job, helm_release, otel_scope_node) (last_over_time(quicksilver_raft_leader[1d])))
-          / max by (cluster, namespace, job, helm_release) (last_over_time(quicksilver_raft_members[1d]) > 0)
-          or 0 * group by (cluster, namespace, job, helm_release) (last_over_time(quicksilver_raft_leader[1d]))
-      - record: quicksilver:site_history
-        expr: group by (cluster, namespace, job, helm_release, history) (last_over_time(quicksilver_history[1d]))
-      # Sites have the same hub if they have the same label history here. Nodes before version 0.7 report no history. So until
-      # all members of a hub do, its sites without a majority also count as one with all such sites of their namespace and job.
+      # Sites have the same hub if they have the same label history here. Nodes that are down count for a day.
       - record: quicksilver:site_hub
-        expr: >-
-          quicksilver:site_history
-          or label_join(
-            group by (cluster, namespace, job, helm_release) (quicksilver:site_share <= 0.5)
-            unless on (cluster, namespace, job, helm_release) (quicksilver:site_history and on (history)
-              sum by (history) (quicksilver:site_history
-                * on (cluster, namespace, job, helm_release) group_left quicksilver:site_share) > 0.99),
-            "history", "/", "namespace", "job")
+        expr: group by (cluster, namespace, job, helm_release, history) (last_over_time(quicksilver_history[1d]))
       - alert: QuicksilverNoLeader
         # A hub whose members are all down has no series, so the last hour tells which sites have one. After that, the alert goes on
-        # while its site has any target. A site whose nodes have got the label helm_release in an upgrade is not down.
+        # while its site has any target.
         expr: >-
-          (group by (cluster, namespace, job, helm_release) (quicksilver_raft_leader
-            or last_over_time(quicksilver_raft_leader{helm_release!=""}[1h])
-            or (last_over_time(quicksilver_raft_leader[1h]) unless on (cluster, namespace, job)
-              last_over_time(quicksilver_raft_leader{helm_release!=""}[1h]))
-            or ((last_over_time(quicksilver_raft_leader[1h]) or ALERTS{alertname="QuicksilverNoLeader"})
-              and on (cluster, namespace, job, helm_release) (up or quicksilver_revision)))
+          (group by (cluster, namespace, job, helm_release) (last_over_time(quicksilver_raft_leader[1h])
+            or (ALERTS{alertname="QuicksilverNoLeader"} and on (cluster, namespace, job, helm_release) (up or quicksilver_revision)))
           unless on (cluster, namespace, job, helm_release) (quicksilver_raft_leader == 1 or quicksilver_raft_has_leader == 1)
           unless on (cluster, namespace, job, helm_release) (quicksilver:site_hub and on (history) (quicksilver:site_hub
             and on (cluster, namespace, job, helm_release) (quicksilver_raft_leader == 1 or quicksilver_raft_has_leader == 1))))
@@ -41,16 +20,11 @@ groups:
         labels: { severity: critical }
         annotations: { summary: The hub has no leader. Writes fail; regions still serve reads. }
       - alert: QuicksilverHubDegraded
-        # The last term is for members before version 0.4, which can only be counted.
         expr: >-
           max by (cluster, namespace, job, helm_release) (quicksilver_raft_members) < 3
           or min by (cluster, namespace, job, helm_release) (quicksilver_raft_has_leader) == 0
           or max by (cluster, namespace, job, helm_release) (quicksilver_raft_members_answering > 0)
           < max by (cluster, namespace, job, helm_release) (quicksilver_raft_members)
-          or ((count by (cluster, namespace, job, helm_release) (quicksilver_raft_leader)
-          < max by (cluster, namespace, job, helm_release) (quicksilver_raft_members)
-          or count by (cluster, namespace, job, helm_release) (quicksilver_raft_leader) < 3)
-          and count by (cluster, namespace, job, helm_release) (quicksilver_raft_leader unless quicksilver_raft_has_leader))
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." }
@@ -65,13 +39,11 @@ groups:
       - alert: QuicksilverRegionDown
         # Pods that cannot be scheduled are no targets, and a lost Kubernetes cluster takes its collector with it. So neither has a
         # series up. The first metric is one that every node has, and no embedded replica.
-        # The last line is for nodes that have got the label helm_release in an upgrade.
         expr: >-
           group by (cluster, namespace, job, helm_release, otel_scope_region)
           (last_over_time(quicksilver_logs_dropped_total[1h])
             unless on (cluster, namespace, job, otel_scope_node) last_over_time(quicksilver_raft_leader[1h]))
           unless group by (cluster, namespace, job, helm_release, otel_scope_region) (quicksilver_revision)
-          unless group by (cluster, namespace, job, otel_scope_region) (quicksilver_revision)
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "No node of region {{ $labels.otel_scope_region }} gives Prometheus metrics." }
@@ -115,7 +87,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but does not learn of new nodes in its region." }
       - alert: QuicksilverCertificateExpires
-        # Programs renew a certificate before the last quarter of its lifetime. Nodes of version 0.6 report no lifetime.
+        # Programs renew a certificate before the last quarter of its lifetime.
         expr: >-
           quicksilver_certificate_expires_seconds < 14 * 24 * 3600
           unless quicksilver_certificate_expires_seconds > quicksilver_certificate_lifetime_seconds / 4

@@ -7,8 +7,8 @@ namespace Quicksilver.Architecture.Tests;
 
 /// <summary>
 /// Goal: the alerts and the dashboard are right, however a Prometheus labels the nodes. Method: promtool evaluates each fault of
-/// production in each layout and mix of versions. Beside it runs a healthy staging cluster that is like a restored copy: it has the
-/// same names and revisions, and another history.
+/// production in each layout. Beside it runs a healthy staging cluster that is like a restored copy: it has the same names and revisions,
+/// and another history.
 /// </summary>
 [Trait(Tier.Name, Tier.Integration)]
 public sealed class RuleLayoutTests
@@ -20,10 +20,6 @@ public sealed class RuleLayoutTests
     private static readonly string Rules = Repository.PathOf("infra", "prometheus", "quicksilver.rules.yml");
 
     private static readonly string[] Nodes = ["hub-0", "hub-eu-0", "hub-us-0", "us-0"];
-
-    /// <summary>The nodes of version 0.6, which report no history.</summary>
-    private static readonly (string[] Production, string[] Staging)[] OldNodes =
-        [([], []), ([], Nodes), (["hub-eu-0"], []), (Nodes, Nodes)];
 
     private static readonly Dictionary<string, (Labels Production, Labels? Staging)> Layouts = new()
     {
@@ -41,7 +37,7 @@ public sealed class RuleLayoutTests
     /// <summary>Each is NODES:METRIC=VALUES, with the start of the nodes' names. A later one replaces an earlier one.</summary>
     private static readonly string[] Healthy =
     [
-        ":revision=1+1", "hub:raft_leader=0", "hub-0:raft_leader=1", "hub:raft_has_leader=1", "hub:raft_members=3", "hub:raft_term=900",
+        ":history=1", ":revision=1+1", "hub:raft_leader=0", "hub-0:raft_leader=1", "hub:raft_has_leader=1", "hub:raft_members=3", "hub:raft_term=900",
         "hub:raft_members_answering=0", "hub-0:raft_members_answering=3", "hub-eu:backup_age_seconds=600", "hub:rollouts_held=0",
         "us:shards_count=32", "us:shards_copies=1", "us:shards_complete=32", "us:shards_settled=1", "us:degraded=0", "us:lag_seconds=1",
         ":logs_dropped_total=0", "hub:certificate_expires_seconds=40000", "hub:certificate_lifetime_seconds=86400",
@@ -92,30 +88,13 @@ public sealed class RuleLayoutTests
     }
 
     [Fact]
-    public Task A_new_release_does_not_hide_the_lost_hub_of_an_old_one_in_its_namespace()
-    {
-        var fault = Faults.Single(one => one.Down == "hub");
-        var series = SeriesOf(new("", "shop"), "a", fault, Nodes).Concat(SeriesOf(new("", "shop", "staging"), "b", Faults[0], []));
-        return RunAsync([Rules], [Case("old beside new", series, AlertChecks(fault))]);
-    }
-
-    [Fact]
     public Task A_backup_from_a_region_in_another_cluster_counts()
     {
         var fault = new Fault("", "", ["hub:backup_age_seconds=_"]);
-        var hub = SeriesOf(new("first"), "a", fault, []);
-        var region = SeriesOf(new("second"), "a", new("", "", ["us:backup_age_seconds=600"]), [])
+        var hub = SeriesOf(new("first"), "a", fault);
+        var region = SeriesOf(new("second"), "a", new("", "", ["us:backup_age_seconds=600"]))
             .Where(one => one.Series.Contains("\"us-0\"", StringComparison.Ordinal));
         return RunAsync([Rules], [Case("backup", hub.Concat(region), AlertChecks(fault))]);
-    }
-
-    [Fact]
-    public Task An_upgrade_that_adds_the_label_of_the_release_fires_no_alert()
-    {
-        var before = SeriesOf(new("", "shop"), "a", Faults[0], Nodes)
-            .Select(one => one with { Values = one.Values.Replace("x50", "x9 stale", StringComparison.Ordinal) });
-        var after = SeriesOf(new("", "shop", "store"), "a", Faults[0], []).Select(one => one with { Values = $"_x10 {one.Values}" });
-        return RunAsync([Rules], [Case("upgrade", before.Concat(after), AlertChecks(Faults[0]))]);
     }
 
     [Theory]
@@ -137,7 +116,7 @@ public sealed class RuleLayoutTests
             .SelectMany(target => Regex.Matches((string)target!["expr"]!, @"quicksilver_\w+(\{.*?\})?"))
             .Select(match => Regex.Matches(match.Value, @"\w+=~?""\$\w+""").Select(label => label.Value))
             .Select(labels => Regex.Replace(string.Join(',', labels), @"\$\w+", variable => chosen[variable.Value])).Distinct();
-        var series = SeriesOf(production, "a", Faults[0], []).Concat(SeriesOf(staging, "b", Faults[0], []));
+        var series = SeriesOf(production, "a", Faults[0]).Concat(SeriesOf(staging, "b", Faults[0]));
         var checks = selectors.Select(labels => Check($"count by (history) (quicksilver_history{{{labels}}})", ["{history=\"a\"}"], 4));
         return RunAsync([], [Case(layout, series, checks)]);
     }
@@ -147,15 +126,8 @@ public sealed class RuleLayoutTests
     {
         var (production, staging) = Layouts[layout];
         return RunAsync([rules],
-            from old in OldNodes
-
-            // Nothing tells two spread hubs apart if both have old members.
-            where layout != ThreeBesideThree || old.Production.Length == 0 || old.Staging.Length == 0
             from fault in Faults
-            select Case(
-                $"{fault.Name}; old nodes: {string.Join(' ', old.Production)}, and {old.Staging.Length} of staging",
-                SeriesOf(production, "a", fault, old.Production, scope).Concat(SeriesOf(staging, "b", Faults[0], old.Staging, scope)),
-                AlertChecks(fault)));
+            select Case(fault.Name, SeriesOf(production, "a", fault, scope).Concat(SeriesOf(staging, "b", Faults[0], scope)), AlertChecks(fault)));
     }
 
     /// <summary>The expected alerts still fire at the end, and no other one has ever fired.</summary>
@@ -171,7 +143,7 @@ public sealed class RuleLayoutTests
                 fault.Expected.Select(name => $"{{alertname=\"{name}\"}}"), 1);
     }
 
-    private static IEnumerable<Input> SeriesOf(Labels? labels, string history, Fault fault, string[] old, string scope = Scope)
+    private static IEnumerable<Input> SeriesOf(Labels? labels, string history, Fault fault, string scope = Scope)
     {
         foreach (var node in labels is null ? [] : Nodes)
         {
@@ -179,7 +151,7 @@ public sealed class RuleLayoutTests
             var target = labels!.Of(node);
             yield return new($"up{{{target}}}", isDown ? fault.Up : "1x50");
 
-            var metrics = Healthy.Concat(fault.Changes).Append(old.Contains(node) ? ":history=_" : ":history=1")
+            var metrics = Healthy.Concat(fault.Changes)
                 .Select(line => line.Split(':', '=')).Where(parts => node.StartsWith(parts[0], StringComparison.Ordinal))
                 .GroupBy(parts => parts[1], parts => parts[2]);
             foreach (var metric in metrics)

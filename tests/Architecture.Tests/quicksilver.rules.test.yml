@@ -76,6 +76,7 @@ tests:
     input_series:
       - { series: 'quicksilver_raft_leader{otel_scope_node="hub-0"}', values: "0x61" }
       - { series: 'quicksilver_raft_leader{otel_scope_node="hub-1"}', values: "0x61" }
+      - { series: 'quicksilver_raft_has_leader{otel_scope_node="hub-0"}', values: "0x61" }
       - { series: 'quicksilver_raft_term{otel_scope_node="hub-0"}', values: "7+1x61" }
       - { series: 'up{job="quicksilver", instance="10.0.0.1:8080"}', values: "1x61" }
       - { series: 'up{job="quicksilver", instance="10.0.0.3:8080"}', values: "0x61" }
@@ -198,6 +199,7 @@ tests:
       - { series: 'quicksilver_raft_leader{otel_scope_node="hub-2"}', values: "0x61" }
       - { series: 'quicksilver_raft_leader{otel_scope_node="hub-3"}', values: "0x61" }
       - { series: 'quicksilver_raft_members{otel_scope_node="hub-0"}', values: "5x61" }
+      - { series: 'quicksilver_raft_members_answering{otel_scope_node="hub-0"}', values: "4x61" }
     alert_rule_test:
       - alertname: QuicksilverHubDegraded
         eval_time: 1h
@@ -328,7 +330,7 @@ tests:
         exp_samples: [{ labels: '{job="production"}', value: 2 }, { labels: '{job="vanished"}', value: 1 }]
       - { expr: *down, eval_time: 3h, exp_samples: [{ labels: '{job="production"}', value: 2 }] }
 
-  # Certificates of an hour that are renewed after 40 minutes or never, two of a year, and a node that reports no lifetime.
+  # Certificates of an hour that are renewed after 40 minutes or never, and two of a year.
   - interval: 1m
     input_series:
       - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="renewed"}', values: "3600-60x39 3600-60x39" }
@@ -339,11 +341,9 @@ tests:
       - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="far"}', values: "31536000x79" }
       - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="near"}', values: "1200000x79" }
       - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="near"}', values: "31536000x79" }
-      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="old"}', values: "1200000x79" }
     promql_expr_test:
       - expr: group by (otel_scope_node) (last_over_time(ALERTS{alertstate="firing", alertname="QuicksilverCertificateExpires"}[1h]))
         eval_time: 50m
         exp_samples:
           - { labels: '{otel_scope_node="failing"}', value: 1 }
           - { labels: '{otel_scope_node="near"}', value: 1 }
-          - { labels: '{otel_scope_node="old"}', value: 1 }
