@@ -101,9 +101,6 @@ internal sealed class Invocation : IAsyncDisposable
     /// <summary>Null unless <see cref="IsOfPrincipal"/>.</summary>
     public AdminRelay? Relay => _relay ??= IsOfPrincipal ? new(Gateways, () => OpenTokens()!, Time) : null;
 
-    /// <summary>True if <see cref="RequireAsync"/> has found that the nodes take no administration from principals.</summary>
-    public bool IsAtOldNodes { get; private set; }
-
     private IReadOnlyList<string> WalkedFrom => Relay?.ConnectedFirst ?? Gateways;
 
     public ClusterInspector Inspector => new(WalkedFrom, Time, NullLoggerFactory.Instance)
@@ -120,16 +117,9 @@ internal sealed class Invocation : IAsyncDisposable
     /// <summary>Throws <see cref="QuicksilverException"/> if a node says that the caller lacks a right.</summary>
     public async Task RequireAsync(Needs needs)
     {
-        try
+        foreach (var operation in IsOfPrincipal ? needs.CheckedFirst : [])
         {
-            foreach (var operation in IsOfPrincipal ? needs.CheckedFirst : [])
-            {
-                await Relay!.RequireAsync(operation, Deadline, Cancellation);
-            }
-        }
-        catch (QuicksilverException e) when (needs.HandlesOldNodes && AdminEntry.IsOfOldNode(e))
-        {
-            IsAtOldNodes = true;
+            await Relay!.RequireAsync(operation, Deadline, Cancellation);
         }
     }
 

@@ -37,14 +37,13 @@ public sealed class HeadlineTests
     }
 
     [Fact]
-    public void A_hold_that_an_older_hub_reports_is_not_a_fault_of_that_hub()
+    public void A_hold_is_not_a_fault_of_the_hub_that_reports_it()
     {
-        Problem[] problems = [new(HealthLevel.Attention, "Keyspace 'pay' is held, because it was aborted.", null, null, null, null)];
+        Problem[] problems = [Of(ProblemKind.RolloutHeld) with { Subject = "pay" }];
+        var hub = Hub(HealthLevel.Attention) with { Problems = problems };
 
-        var overview = ProblemPlaces.WithKnownHolds(new(default, Hub(HealthLevel.Attention) with { Problems = problems }, default, [], problems));
-
-        Assert.Equal(HealthLevel.Ok, ProblemPlaces.LevelOf(overview.Hub!));
-        Says(HealthLevel.Attention, "The rollout of keyspace pay is held.", overview.Hub, [], overview.Problems);
+        Assert.Equal(HealthLevel.Ok, ProblemPlaces.LevelOf(hub));
+        Says(HealthLevel.Attention, "The rollout of keyspace pay is held.", hub, [], problems);
     }
 
     [Fact]

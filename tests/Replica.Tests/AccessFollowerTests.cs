@@ -66,7 +66,7 @@ public sealed class AccessFollowerTests : IDisposable
         Pages.Of(_hub, store.Progress.Position.Revision.Value + 1, (upTo ?? _hub.Store.Progress.Position.Revision.Value) + 1));
 
     private static AccessFollower FollowerOf(NodeStore store) =>
-        new(store, () => null, new ReplicaLogClock(store, TimeProvider.System), new FastClock(), NullLogger<AccessFollower>.Instance);
+        new(store, () => null, new FastClock(), NullLogger<AccessFollower>.Instance);
 
     /// <summary>Returns the number of pages that were copied.</summary>
     private static async Task<int> FollowAsync(NodeStore store, NodeStore upstream)
@@ -180,20 +180,6 @@ public sealed class AccessFollowerTests : IDisposable
             await FollowAsync(store, _hub.Store);
             Assert.Null(RuleOf(store, "gone"));
         }
-    }
-
-    [Fact]
-    public async Task Removals_pass_an_upstream_of_an_older_version()
-    {
-        Remove();
-        var scans = 0;
-        await using var upstream = new SteeredNode(_hub.Store) { OnScan = _ => ++scans > 0 ? _hub.Store : null };
-        await using var follower = FollowerOf(_replica.Store);
-        await follower.ScanAsync(upstream, Stop);
-        AssertRemoved(_replica.Store);
-        scans = 0;
-        await follower.ScanAsync(upstream, Stop);
-        Assert.Equal(0, scans);
     }
 
     [Fact]

@@ -22,9 +22,6 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
 
     public LinkSession Session => session;
 
-    /// <summary>True for the error of a node that is older than the service.</summary>
-    public static bool IsOfOldNode(Exception e) => e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented };
-
     public Task<Reached> ReachAsync(ReachRequest request, CancellationToken cancellation) =>
         SendAsync(options => _client.ReachAsync(request, options), cancellation);
 
@@ -36,7 +33,7 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
         };
         var response = await SendAsync(options => _client.CallAsync(request, options), cancellation).ConfigureAwait(false);
 
-        // As Orleans does, so that tools handle an older node in one way.
+        // As Orleans does, so that tools handle an unknown method in one way.
         return response.IsUnknown
             ? throw new TypeLoadException($"The node runs a version without the call {call.Method}. Upgrade it.")
             : response.Result.ToPayload();
@@ -63,16 +60,14 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
         catch (RpcException e)
         {
             cancellation.ThrowIfCancellationRequested();
-            var (code, message) = e.StatusCode == StatusCode.Unimplemented
-                ? (QuicksilverErrorCode.InvalidRequest,
-                    $"{session.Hello.Node} runs version 0.3 or older, where this needs a certificate of the cluster. "
-                    + "Upgrade the node, or use --certificate with a gateway port in --gateway.")
-                : (QuicksilverErrorCode.Unavailable,
-                    bound.IsCancellationRequested
-                        ? $"The connection to {session.Gateway} was lost."
-                        : $"{ReasonOf(e).TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.");
+            var message = bound.IsCancellationRequested
+                ? $"The connection to {session.Gateway} was lost."
+                : $"{ReasonOf(e).TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.";
             var stated = ReasonNames.FromHeader<ErrorReasons>(e.Trailers.GetValue(ReasonNames.Header));
-            throw new QuicksilverException(code, message, inner: e) { Reasons = KnownTexts.ReasonsOfRefusal(stated, message) };
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, message, inner: e)
+            {
+                Reasons = KnownTexts.ReasonsOfRefusal(stated, message),
+            };
         }
     }
 

@@ -51,7 +51,7 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
     public Task RequireAsync(AdminOperation operation, TimeSpan timeout, CancellationToken cancellation) =>
         ReachAnyAsync(new() { Operation = (uint)operation }, timeout, cancellation);
 
-    /// <summary>False without the right to see the cluster, and at older nodes. Any other failure is left to the next call.</summary>
+    /// <summary>False without the right to see the cluster. Any other failure is left to the next call.</summary>
     public async Task<bool> MaySeeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         try
@@ -61,7 +61,7 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            return !AdminEntry.IsOfOldNode(e);
+            return true;
         }
     }
 

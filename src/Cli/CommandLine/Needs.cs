@@ -20,9 +20,6 @@ internal sealed record Needs(AdminOperation Operation, bool Changes)
 
     public bool IsLocal => Operation == AdminOperation.Unspecified;
 
-    /// <summary>True for a command that has its own way at nodes of version 0.3, which take no administration from principals.</summary>
-    public bool HandlesOldNodes { get; init; }
-
     /// <summary>What a node is asked about first, so that a command does not stop halfway for lack of a right.</summary>
     public AdminOperation[] CheckedFirst => Operation switch
     {

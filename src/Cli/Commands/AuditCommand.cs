@@ -41,7 +41,7 @@ internal static class AuditCommand
                 var (oldest, reachesBack) = (Revision.None, false);
                 void OnTruncated(Revision retained) => oldest = retained > oldest ? retained : oldest;
 
-                // Nodes of every version serve the watch, but it needs the right to read the values.
+                // The watch needs only this node's log, also while the hub is unreachable. But it takes the right to read the values.
                 var entries = run.IsOfPrincipal || asked is null
                     ? AuditPages.ReadAsync(run.Client, asked?.Name.Value, options.Prefix, first, from, OnTruncated, run.Cancellation)
                     : (await OpenAsync(run, asked, options, OnTruncated)).Select(EntryOf);
@@ -158,7 +158,7 @@ internal static class AuditCommand
     private static AuditEntry EntryOf(WatchEvent.Changed changed)
     {
         var at = changed.CommittedAt ?? throw new QuicksilverException(
-            QuicksilverErrorCode.InvalidRequest, "This node is of a version that does not say who made a change. Use another one.");
+            QuicksilverErrorCode.InvalidRequest, "You may not see who changed these keys: that takes --audit, or --write for all of them.");
         var changes = changed.Changes.Select(change => change switch
         {
             Change.Put put => new AuditedChange(ChangeKind.Put, put.Key),

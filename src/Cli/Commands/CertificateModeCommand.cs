@@ -91,10 +91,9 @@ internal static class CertificateModeCommand
         return code;
     }
 
-    /// <summary>A node that cannot limit certificates would lend the rights of its region to any of them.</summary>
+    /// <summary>A node that takes plain connections would lend the rights of its region to any caller.</summary>
     private static string? ProblemOf(Inspection inspection) => inspection.Nodes.FirstOrDefault(node => node.TakesPlain != false) switch
     {
-        { TakesPlain: null } old => $"{old.Node} runs version {old.Version}, which cannot limit certificates. Upgrade all nodes first.",
         { } plain => $"{plain.Node} takes connections without a certificate. Give each node Security:Certificate, and remove Security:Plain.",
         _ => inspection.Findings.FirstOrDefault(problem => problem.Level == HealthLevel.Silent) is { } silent
             ? $"every node must be checked first: {silent.Text.TrimEnd('.')}. Bring it back. If it is gone for good, run qs node retire."

@@ -53,12 +53,9 @@ internal static class CutOffNodes
         var named = machines.ConvertAll(id => id.Name);
         var spared = NamesOf(running.Where(node => node.CertificateKey is { } key && !ended.Contains(key))).Intersect(named).ToList();
         var certain = NamesOf(running.Where(node => ended.Contains(node.CertificateKey ?? ""))).Concat(named.Except(spared));
-
-        // Nodes before version 0.6 do not tell their key.
-        var possible = NamesOf(running.Where(node => node.CertificateKey is null && node.TakesPlain == false)).Except(certain);
         string?[] sentences =
         [
-            Sentence("this cuts off {0}.", certain), Sentence("If {0} joined with this key, they are cut off.", possible),
+            Sentence("this cuts off {0}.", certain),
             Sentence("These nodes run with another key, and keep their access until you revoke their certificate files: {0}.", spared),
         ];
         return sentences.OfType<string>().Any() ? string.Join(' ', sentences.OfType<string>()) : null;

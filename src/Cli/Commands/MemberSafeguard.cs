@@ -30,7 +30,7 @@ internal static class MemberSafeguard
             var working = nodes.Where(node => node is { RaftRole: RaftRole.Leader or RaftRole.Follower, Revocation: null })
                 .Select(node => node.Node.Value).Intersect(leader.Members).ToList();
 
-            // The key of a member is not known if it was made by hand, and the member is down or older than version 0.6.
+            // The key of a member is not known if it was made by hand, and the member is down.
             var used = nodes.FirstOrDefault(node => node.Node == name)?.CertificateKey ?? joinedKey;
             var isSpare = working.Count(other => other != name.Value) > leader.Members.Length / 2;
             if ((isFile && isSpare) || (used is not null && used != key && joinedKey != key))

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Net;
-using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
@@ -8,7 +7,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary>What only the HTTP API tells a principal: <c>qs access whoami</c>, and <c>qs status</c> at nodes of version 0.3.</summary>
+/// <summary><c>qs access whoami</c>, which only the HTTP API answers.</summary>
 internal static class PrincipalCommands
 {
     private const int MaxAnswerBytes = 1 << 20;
@@ -19,7 +18,7 @@ internal static class PrincipalCommands
             "qs access whoami --credentials ada.key --gateway 10.0.0.1:8080"),
         async (_, run) =>
         {
-            foreach (var answer in await AskAllAsync(run, "/access"))
+            foreach (var answer in await AskAllAsync(run))
             {
                 if (answer is not { } caller)
                 {
@@ -41,29 +40,7 @@ internal static class PrincipalCommands
             return ExitCodes.Unavailable;
         });
 
-    /// <summary>Only the nodes that are named: a principal does not hear of others.</summary>
-    public static async Task<int> StatusAsync(Invocation run)
-    {
-        var answers = await AskAllAsync(run, "/status");
-        var table = new TextTable(("node", 0), ("region", 3), ("revision", 1), ("lag", 2), ("version", 4), ("state", 0));
-        foreach (var node in answers.OfType<JsonElement>())
-        {
-            table.Add(Text(node, "node"), Text(node, "region"), Text(node, "revision"), Text(node, "lagSeconds", " s"), Text(node, "version"), Text(node, "state"));
-            if (run.Json)
-            {
-                WriteJson(run, node);
-            }
-        }
-
-        if (!run.Json)
-        {
-            run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
-        }
-
-        return Array.TrueForAll(answers, answer => answer is not null) ? ExitCodes.Ok : ExitCodes.Unavailable;
-    }
-
-    private static string Text(JsonElement answer, string name, string unit = "") => answer.TryGetProperty(name, out var value) ? $"{value}{unit}" : "?";
+    private static string Text(JsonElement answer, string name) => answer.TryGetProperty(name, out var value) ? $"{value}" : "?";
 
     private static void WriteJson(Invocation run, JsonElement answer) => run.WriteJson(json =>
     {
@@ -74,14 +51,14 @@ internal static class PrincipalCommands
     });
 
     /// <summary>The answer of each gateway; null for one that gave none, which is reported. Throws if one refuses the credentials.</summary>
-    private static async Task<JsonElement?[]> AskAllAsync(Invocation run, string path)
+    private static async Task<JsonElement?[]> AskAllAsync(Invocation run)
     {
         using var credentials = run.OpenTokens()
             ?? throw new ArgumentException(
                 "This needs --credentials or a token. A limited certificate has the rights of its principal, "
                 + "which an administrator can see with 'qs access list'.");
         var answers = await Task.WhenAll(
-            run.Gateways.Select(gateway => AskAsync(run, credentials, new($"{credentials.Scheme}://{gateway}{path}"))));
+            run.Gateways.Select(gateway => AskAsync(run, credentials, new($"{credentials.Scheme}://{gateway}/access"))));
         foreach (var (gateway, (_, problem)) in run.Gateways.Zip(answers))
         {
             if (problem is not null)

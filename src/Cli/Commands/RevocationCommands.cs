@@ -138,8 +138,8 @@ internal static class RevocationCommands
         }
         else if (own.Find(row => row.Machine.End is not null).Id is { } admitted)
         {
-            run.Warn($"the credentials that {name.Name} had admit no more machines, and renew no certificate that has their own key, as "
-                + $"those of version 0.5 do. They keep the rights of {name.Principal}. "
+            run.Warn($"the credentials that {name.Name} had admit no more machines, and renew no certificate that has their own key. "
+                + $"They keep the rights of {name.Principal}. "
                 + $"Make new ones with 'qs access key {name.Principal}', "
                 + $"join the other machines with them, and then run 'qs access remove-key {name.Principal} {admitted.Source}'.");
         }

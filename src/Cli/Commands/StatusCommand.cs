@@ -17,7 +17,7 @@ internal static class StatusCommand
         var disk = new Option<bool>("--disk") { Description = "Shows what uses the disk of each node, and why its change log is not shorter" };
         return add(
             new Verb(
-                "status", Needs.See with { HandlesOldNodes = true },
+                "status", Needs.See,
                 "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status",
                 "qs status --disk", "qs status --json") { disk },
             (parsed, run) => RunAsync(run, parsed.GetValue(disk)));
@@ -25,15 +25,6 @@ internal static class StatusCommand
 
     private static async Task<int> RunAsync(Invocation run, bool showsDisk)
     {
-        if (run.IsAtOldNodes)
-        {
-            run.Warn("a node of version 0.3 or older shows a principal only itself, so other nodes may be down. "
-                + "Upgrade it, or use --certificate with a gateway port.");
-            return showsDisk
-                ? throw new ArgumentException("'qs status --disk' needs a certificate of the cluster (--certificate).")
-                : await PrincipalCommands.StatusAsync(run);
-        }
-
         var inspection = await run.Inspector.StatusAsync(run.Cancellation);
         if (run.Json)
         {
@@ -116,12 +107,10 @@ internal static class StatusCommand
         foreach (var node in nodes)
         {
             var disk = node.Disk;
-
-            // Version 0.2 does not measure the files of the cache.
-            var cache = disk is { CacheBytes: > 0 } ? disk.CacheBytes : node.Shards?.CacheBytes;
+            var cache = disk is { CacheBytes: > 0 } || node.Shards is not null ? Size(disk?.CacheBytes) : "-";
             table.Add(
                 node.Node.Value, Size(node.FreeBytes), Size(disk?.DataBytes), Size(disk?.ChangeLogBytes), Size(disk?.RaftLogBytes), Size(disk?.UndoBytes),
-                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), cache is null ? "-" : Size(cache),
+                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), cache,
                 disk?.ChangeLogKeptBecause ?? "?");
         }
 

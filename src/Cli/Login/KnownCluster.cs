@@ -4,7 +4,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Login;
 
 /// <summary>The cluster of a sign-in. Invariant: only a server that passes <see cref="CheckAsync"/> gets the remembered token.</summary>
-/// <param name="Uuid">Null if the node was older than version 0.4, and did not tell it.</param>
+/// <param name="Uuid">Null if a stored sign-in lacks it. The cluster is then known by its addresses and its name.</param>
 /// <param name="Name">In the certificates of its nodes; null behind a proxy.</param>
 /// <param name="Authorities">As PEM; null for those of the system.</param>
 internal sealed record KnownCluster(string? Uuid, string? Name, string[] Gateways, string? Authorities)
@@ -61,14 +61,13 @@ internal sealed record KnownCluster(string? Uuid, string? Name, string[] Gateway
         var node = new LoginNode(gateway, Authorities, s_limit);
         try
         {
-            var uuid = (await node.AskAsync(cancellation))?.Cluster;
+            var uuid = (await node.AskAsync(cancellation)).Cluster;
             var isOwn = Uuid is null
                 ? IsRemembered(gateway) && node.ClusterName == Name
                 : uuid == Uuid && (node.ClusterName is null ? IsRemembered(gateway) : node.ClusterName == (Name ?? node.ClusterName));
             return isOwn ? null
                 : Uuid is not null && uuid == Uuid && node.ClusterName is null ? NewProxy
-                : $"it is {(uuid is null ? "older than version 0.4, or " : "")}not of the cluster that you signed in to. "
-                    + "Run 'qs login' to sign in to it";
+                : "it is not of the cluster that you signed in to. Run 'qs login' to sign in to it";
         }
         catch (LoginException e)
         {

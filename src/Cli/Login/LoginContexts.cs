@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Login;
 
 /// <summary>
-/// The sign-ins of one user, one for each cluster. The first has the file of version 0.4, and the others are beside it with a number.
+/// The sign-ins of one user, one for each cluster. The first has the file at the given path, and the others are beside it with a number.
 /// Invariant: a sign-in never moves to another file, because running commands renew it there. Throws <see cref="LoginException"/>.
 /// </summary>
 internal sealed class LoginContexts(string path)
@@ -51,7 +51,7 @@ internal sealed class LoginContexts(string path)
         var all = ReadAll();
         var (file, replaced) = all.Find(one => one.Saved.Context == wanted) is { File: not null } named ? named : all.Find(one =>
             one.Saved.Cluster.Gateways.Intersect(cluster.Gateways).Any()
-            || (cluster.Uuid is not null && (one.Saved.Cluster.Uuid, one.Saved.Cluster.Authorities) == (cluster.Uuid, cluster.Authorities)));
+            || (one.Saved.Cluster.Uuid, one.Saved.Cluster.Authorities) == (cluster.Uuid, cluster.Authorities));
         string[] names = [cluster.Name ?? cluster.Gateways[0], cluster.Gateways[0]];
         return (
             file ?? Files.FirstOrDefault(free => !all.Exists(one => one.File.Location == free.Location))

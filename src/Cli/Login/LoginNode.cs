@@ -19,12 +19,13 @@ internal sealed class LoginNode(string gateway, string? authorities, TimeSpan li
     /// <summary>The name of the cluster in the certificate of the last answer; null for that of a proxy.</summary>
     public string? ClusterName { get; private set; }
 
-    /// <summary>Sends no token. Null from a node before version 0.4.</summary>
-    public Task<LoginOffer?> AskAsync(CancellationToken cancellation) => GetAsync(
+    /// <summary>Sends no token.</summary>
+    public Task<LoginOffer> AskAsync(CancellationToken cancellation) => GetAsync(
         "/login", "", null,
-        (status, body) => status == HttpStatusCode.NotFound ? null
-            : status == HttpStatusCode.OK ? JsonSerializer.Deserialize(body, LoginJson.Default.LoginOffer)
-            : throw Failure(status, body),
+        (status, body) => status == HttpStatusCode.NotFound
+            ? throw new LoginException($"{gateway} does not serve /login. If it is a proxy, let it pass that path on.", ExitCodes.Unavailable)
+            : status != HttpStatusCode.OK ? throw Failure(status, body)
+            : JsonSerializer.Deserialize(body, LoginJson.Default.LoginOffer) ?? throw new JsonException("its answer is null"),
         cancellation);
 
     /// <summary>The principal that a token stands for, or why the node rejects it.</summary>

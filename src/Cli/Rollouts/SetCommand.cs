@@ -121,25 +121,6 @@ internal static class SetCommand
 
         var stored = (await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation)).Plan!;
         await run.Errors.WriteLineAsync($"qs: {Describe(stored)}");
-        if (plan.Listed.Any() && !stored.Listed.Any())
-        {
-            await run.Errors.WriteLineAsync(
-                "qs: The hub does not know --require, --ignore and --reporters. Upgrade it, and set them again.");
-            return ExitCodes.ConditionFailed;
-        }
-
-        if (plan.IsSteered && !stored.IsSteered)
-        {
-            await run.Errors.WriteLineAsync("qs: The hub does not know --approve, --ring-bake and --freeze. Upgrade it, and set them again.");
-            return ExitCodes.ConditionFailed;
-        }
-
-        if (plan.IsStrict == true && stored.IsStrict != true)
-        {
-            await run.Errors.WriteLineAsync("qs: The hub does not know --strict. Upgrade it, and set that option again.");
-            return ExitCodes.ConditionFailed;
-        }
-
         await StagingCheck.WarnOfWritersAsync(run, name);
         return ExitCodes.Ok;
     }

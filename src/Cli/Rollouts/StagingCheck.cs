@@ -25,16 +25,11 @@ internal static class StagingCheck
 
         if (!await run.MaySeeClusterAsync())
         {
-            run.Warn("Without the right --operate, it is not checked that the regions exist and that all nodes know rollouts.");
+            run.Warn("Without the right --operate, it is not checked that the regions exist.");
             return [];
         }
 
         var inspection = await run.Inspector.StatusAsync(run.Cancellation);
-        if (inspection.Nodes.FirstOrDefault(node => node.AccessPosition is null) is { } old)
-        {
-            throw new ArgumentException($"{old.Node} runs version {old.Version}, which does not know rollouts. Upgrade all nodes first.");
-        }
-
         List<string> regions = [.. inspection.Nodes.Select(RegionOf).Union(inspection.Silent.Select(silent => $"{silent.Region}")).Order()];
         for (var ring = 1; ring <= plan.Rings.Count; ring++)
         {
@@ -80,7 +75,7 @@ internal static class StagingCheck
         if (StagingRights.ByPattern(policy, name) is { } matching)
         {
             run.Warn(inherits == true
-                ? $"'{next}' has the rights of '{name}', so these patterns do not include it, except at nodes of version 0.3: {matching}."
+                ? $"'{next}' has the rights of '{name}', so these patterns do not include it: {matching}."
                 : $"'{next}' has the data of '{name}', and is now open to {matching}. To close it, {upgrade}.");
         }
 
@@ -106,7 +101,7 @@ internal static class StagingCheck
             .Select(one => $"{one.Name} ({one.Keyspace})").ToList();
         return chosen.Count == 0 ? null
             : $"These instances read a ring by its name: {string.Join(", ", chosen.Take(NodeReach.MaxNamed))}"
-                + $"{(chosen.Count > NodeReach.MaxNamed ? " and more" : "")}. Settings and flags of version 0.5 go on with '{name}'. "
+                + $"{(chosen.Count > NodeReach.MaxNamed ? " and more" : "")}. Settings and flags go on with '{name}'. "
                 + "Change that name in all other programs.";
     }
 

@@ -35,7 +35,7 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     /// <summary>Between two looks at the nodes.</summary>
     public TimeSpan Period { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>How long the end of a move waits for a node that is low on disk to get the table. One of an older build never does.</summary>
+    /// <summary>How long the end of a move waits for a node that is low on disk to get the table.</summary>
     public TimeSpan DiskPatience { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Changes nothing. Throws <see cref="ShardRefusalException"/>.</summary>

@@ -77,13 +77,6 @@ internal static class KnownTexts
     public static bool IsHoldOfGate(string reason) =>
         reason.Contains(" failed in region ", Ordinal) || reason.StartsWith("it has waited", Ordinal);
 
-    /// <summary>The keyspace of a problem that reports a hold; null for any other problem.</summary>
-    public static string? HeldKeyspaceOf(string problem) =>
-        problem.Split('\'', 3) is ["Keyspace ", var name, var rest] && rest.StartsWith(" is held, because ", Ordinal) ? name : null;
-
-    /// <summary>Version 0.3 refuses the audit to every principal in this way.</summary>
-    public static bool IsAuditUnsupported(string? problem) => problem?.EndsWith("may not see who changed what", Ordinal) == true;
-
     /// <summary>Versions 0.3 and 0.4 refuse the newer fields of a reader's report in this way.</summary>
     public static bool IsUnknownField(string message) => message.Contains("a field that does not belong", Ordinal);
 

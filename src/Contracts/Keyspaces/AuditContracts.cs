@@ -37,10 +37,7 @@ public sealed record AuditRequest(
     [property: Id(3)] Revision? UpTo,
     [property: Id(4)] int Limit)
 {
-    internal const string NeedsVersion =
-        "Nodes before version 0.4 do not show the audit for credentials or a token. Upgrade the node, or use a certificate of the cluster.";
-
-    /// <summary>True to name every key of a revision. Nodes before version 0.4 ignore it.</summary>
+    /// <summary>True to name every key of a revision.</summary>
     [Id(5)] internal bool WithAllKeys { get; init; }
 }
 

@@ -41,7 +41,7 @@ internal sealed class OverviewFeed : IAsyncDisposable
 
     private async Task<Overview> LookAsync(CancellationToken cancellation)
     {
-        var overview = ProblemPlaces.WithKnownHolds(await _view.LookAsync(cancellation).ConfigureAwait(false));
+        var overview = await _view.LookAsync(cancellation).ConfigureAwait(false);
         _known.Learn(overview);
         _hasGap |= _trend.Add(overview);
         if (_hasGap && _isChartWanted && _recalling.IsCompleted)

@@ -21,18 +21,6 @@ internal static class ProblemPlaces
     public static HealthLevel LevelOf(RegionOverview region) =>
         region.SilentNodes > 0 ? region.Level : LevelOf(region.Level, region.Problems);
 
-    /// <summary>Gives a kind to the holds that an older hub reports. Its other problems are shown with their own texts.</summary>
-    public static Overview WithKnownHolds(Overview overview) => overview with
-    {
-        Hub = overview.Hub is { } hub ? hub with { Problems = Array.ConvertAll(hub.Problems, WithKnownHold) } : null,
-        Problems = Array.ConvertAll(overview.Problems, WithKnownHold),
-    };
-
-    private static Problem WithKnownHold(Problem problem) =>
-        problem.Kind == ProblemKind.Unspecified && KnownTexts.HeldKeyspaceOf(problem.Text) is { } keyspace
-            ? problem with { Kind = ProblemKind.RolloutHeld, Subject = keyspace }
-            : problem;
-
     private static HealthLevel LevelOf(HealthLevel reported, Problem[] problems) =>
         reported == HealthLevel.Attention && problems.Length > 0 && !problems.Any(IsOfNodes) ? HealthLevel.Ok : reported;
 }

@@ -123,7 +123,7 @@ internal sealed class KeyLists(ClusterClients clients) : IRoutes
         }
         catch (QuicksilverException)
         {
-            // A region without the hub, or a node of an older version: the list is still useful without authors.
+            // A region without the hub: the list is still useful without authors.
             return change;
         }
     }

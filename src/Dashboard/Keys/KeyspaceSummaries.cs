@@ -44,64 +44,24 @@ internal sealed class KeyspaceSummaries(ClusterClients clients, DashboardOptions
             answer = await AskAsync(context, client, request).ConfigureAwait(false);
         }
 
-        return answer switch
-        {
-            null => await ListPlainAsync(client, request, context.RequestAborted).ConfigureAwait(false),
-            { Status: ReadStatus.Ok } => answer,
-            _ => throw new QuicksilverException(
-                answer.Status == ReadStatus.Invalid ? QuicksilverErrorCode.InvalidRequest : QuicksilverErrorCode.Unavailable,
-                $"The node has not listed the keyspaces: {answer.Problem ?? $"{answer.Status}."}"),
-        };
+        return answer.Status == ReadStatus.Ok ? answer : throw new QuicksilverException(
+            answer.Status == ReadStatus.Invalid ? QuicksilverErrorCode.InvalidRequest : QuicksilverErrorCode.Unavailable,
+            $"The node has not listed the keyspaces: {answer.Problem ?? $"{answer.Status}."}");
     }
 
-    /// <summary>Null at a node of version 0.3.</summary>
-    private async Task<SummaryAnswer?> AskAsync(HttpContext context, IQuicksilverClient client, SummaryRequest request)
+    private async Task<SummaryAnswer> AskAsync(HttpContext context, IQuicksilverClient client, SummaryRequest request)
     {
         var link = await clients.Connection.Link.ConnectAsync(options.Deadline, context.RequestAborted).ConfigureAwait(false);
         var caller = context.Features.Get<CallerIdentity>();
         var session = new Session(time) { OnBehalf = caller?.Principal, Credential = caller?.Credential, Token = client.Session };
         try
         {
-            return link.FindSummaries() is { } grain
-                ? await grain.List(request, session.Require(ReadOptions.Session), CancellationToken.None).AsTask()
-                    .WaitOrAbandonAsync(options.Deadline, time, link.Lost).ConfigureAwait(false)
-                : null;
+            return await link.Grains.GetGrain<ISummaryGrain>(0).List(request, session.Require(ReadOptions.Session), CancellationToken.None)
+                .AsTask().WaitOrAbandonAsync(options.Deadline, time, link.Lost).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             return new(ReadStatus.Unavailable, [], null, false, e.Message);
         }
     }
-
-    /// <summary>For nodes that do not tell rights. The page then offers everything, and the node refuses what is not permitted.</summary>
-    public static async Task<SummaryAnswer> ListPlainAsync(IQuicksilverClient client, SummaryRequest request, CancellationToken stop)
-    {
-        var rollouts = new RolloutClient(client);
-        if (request.Kind == SummaryKind.Staged)
-        {
-            var all = await rollouts.ListAsync(stop).Select(one => Plain(one.Name, one.State)).ToArrayAsync(stop).ConfigureAwait(false);
-            return new(ReadStatus.Ok, all, null, true, null);
-        }
-
-        var page = request.Kind == SummaryKind.One ? null : await client.Catalog
-            .ListPageAsync(request.Name, request.After, SummaryRequest.PageSize, ReadOptions.Session, stop).ConfigureAwait(false);
-        var found = new List<KeyspaceSummary>();
-        foreach (var name in page?.Keyspaces.Select(one => one.Name.Value) ?? [request.Name])
-        {
-            var staged = await rollouts.FindAsync(name, ReadOptions.Eventual, stop).ConfigureAwait(false);
-            if (page is null || staged is null || staged.Value.Name == name)
-            {
-                found.Add(Plain(staged?.Name ?? name, staged?.State));
-            }
-        }
-
-        return new(ReadStatus.Ok, [.. found], page?.Next, true, null);
-    }
-
-    private static KeyspaceSummary Plain(string name, RolloutState? state) => state is null
-        ? new(name, name, [default], [default], MayManage: true)
-        : new(name, RolloutNames.Next(name), [default], [default], MayManage: true)
-        {
-            IsStaged = true, State = new(state.ToBytes()), SeesRings = true, MaySteer = true,
-        };
 }

@@ -66,9 +66,7 @@ internal sealed class NodeVerdicts
             var session = await _clients.Connection.Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
             try
             {
-                var node = session.FindIdentity() ?? throw Unavailable(
-                    $"Node '{session.Hello.Node}' has version 0.3 or earlier, which cannot tell this dashboard what a person may do. "
-                    + "Upgrade the nodes. Until then, sign in with a key of --users, or run the dashboard of their version.");
+                var node = session.Grains.GetGrain<IIdentityGrain>(0);
                 return await ask(node).AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
             }
             catch (Exception) when (!isRetry && session.Lost.IsCancellationRequested)

@@ -23,18 +23,16 @@ internal sealed class PersonGrains(ClusterClients clients)
     {
         // The dashboard itself looks whether a change has taken effect.
         var caller = AdminMethods.Find(call.Method)!.Operation == AdminOperation.SeeCluster ? null : person;
-        var canJudge = target.Has(IAdminGrain.Type);
 
         // A replica that needs steering may lack a right that was just given. The dashboard's own link prefers the hub.
-        if (!(canJudge && target.Hello.Role == NodeRole.Hub) && clients.Connection.Link.Current is { } own
-            && own.Hello.Node != target.Hello.Node && own.Has(IAdminGrain.Type))
+        if (target.Hello.Role != NodeRole.Hub && clients.Connection.Link.Current is { } own && own.Hello.Node != target.Hello.Node)
         {
             try
             {
                 return await own.Grains.GetGrain<IAdminGrain>(0).Call(caller, call with { Gateway = target.Gateway }, cancellation)
                     .ConfigureAwait(false);
             }
-            catch (QuicksilverException e) when (canJudge && e.Code == QuicksilverErrorCode.Unavailable)
+            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable)
             {
                 // That node may not reach the replica. A pause or a pin can be repeated, but a refusal then leaves the outcome unknown.
                 var direct = target.Grains.GetGrain<IAdminGrain>(0).Call(caller, call, cancellation);
@@ -48,9 +46,6 @@ internal sealed class PersonGrains(ClusterClients clients)
             }
         }
 
-        return canJudge
-            ? await target.Grains.GetGrain<IAdminGrain>(0).Call(caller, call, cancellation).ConfigureAwait(false)
-            : throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied, $"{target.Hello.Node} runs version 0.3 or older, which cannot judge this. Upgrade it.");
+        return await target.Grains.GetGrain<IAdminGrain>(0).Call(caller, call, cancellation).ConfigureAwait(false);
     }
 }

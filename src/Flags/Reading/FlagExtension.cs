@@ -12,8 +12,6 @@ internal sealed record FlagExtension(string? PercentBy = null, string? SplitBy =
 {
     public const string Parameter = "Quicksilver";
 
-    public const string Notice = "Packages and nodes before version 0.6 cannot evaluate this flag, so for their callers it is off.";
-
     public static bool IsFilter(JsonNode? filter) =>
         filter.Field("parameters").Field(Parameter) is not null && FilterNames.KindOf(filter.Text("name") ?? "") == FilterKind.Percentage;
 

@@ -26,12 +26,8 @@ internal sealed record SegmentedFlag(Flag Flag, IReadOnlyDictionary<string, Flag
         return EvaluateWithAttributesAsync(user, Flag.Rules!, time);
     }
 
-    /// <summary>One sentence for each segment: who is in it. Then one about older readers, if they cannot evaluate the flag.</summary>
-    public IEnumerable<string> Describe()
-    {
-        var isExtended = Flag.Document is { } document && FlagExtension.Of(document) is not null;
-        return Flag.Segments.Select(Describe).Concat(isExtended ? [FlagExtension.Notice] : []);
-    }
+    /// <summary>One sentence for each segment: who is in it.</summary>
+    public IEnumerable<string> Describe() => Flag.Segments.Select(Describe);
 
     public string Describe(string name) => $"The segment {Segment.ShortName(name)}" + Segments.GetValueOrDefault(name) switch
     {

@@ -145,12 +145,6 @@ internal static class FlagWarnings
         }
 
         var audiences = flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"].Field("Audience"));
-        if (FlagExtension.ExcludedSegmentsOf(flag).Any() && FlagExtension.Of(flag) is null)
-        {
-            yield return "It excludes a segment, whose members can get the flag from packages and nodes before version 0.6. " +
-                "To prevent that, exclude the segment again with qs flag target.";
-        }
-
         var users = audiences.SelectMany(audience => audience.Texts("Users").Concat(audience.Field("Exclusion").Texts("Users")));
 
         // A name of a directory, such as CN=ada,DC=shop, has commas of its own.

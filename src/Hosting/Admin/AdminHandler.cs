@@ -79,18 +79,8 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Relay
     /// The node that gives data judges who gets it. The hub judges changes too, because its rights are the newest. A replica does not:
     /// one that needs steering may lack the right that was given for that.
     /// </summary>
-    private static bool IsJudgedAgain(LinkSession target, RelayRow row)
-    {
-        var canJudge = target.Has(IAdminGrain.Type);
-        if (row.IsJudgedByTarget)
-        {
-            return canJudge ? true : throw new QuicksilverException(
-                QuicksilverErrorCode.InvalidRequest,
-                $"{target.Hello.Node} runs version 0.3 or older, where this needs a certificate of the cluster. Upgrade the node.");
-        }
-
-        return canJudge && target.Hello.Role == NodeRole.Hub && row.Method.Operation != AdminOperation.SeeCluster;
-    }
+    private static bool IsJudgedAgain(LinkSession target, RelayRow row) =>
+        row.IsJudgedByTarget || (target.Hello.Role == NodeRole.Hub && row.Method.Operation != AdminOperation.SeeCluster);
 
     /// <summary>Returns the name of the caller, if it is a principal.</summary>
     private string? Require(CallerIdentity? caller, AdminOperation operation, bool isElsewhere)

@@ -8,7 +8,7 @@ internal static class AdminRights
     {
         AdminOperation.SeeCluster => [AccessRight.Operate, AccessRight.Maintain],
 
-        // The dashboard of version 0.3 permits these two operations with the right to change access.
+        // Stored rights rely on the right to change access permitting these two operations.
         AdminOperation.SteerCluster => [AccessRight.Maintain, AccessRight.Access],
         AdminOperation.ReadAudit => [AccessRight.Audit, AccessRight.Access],
         AdminOperation.ChangeCluster => [AccessRight.Maintain],

@@ -13,24 +13,20 @@ namespace Quicksilver.Replica;
 /// idle call open, and copies nothing.
 /// </summary>
 /// <param name="upstream">The session, or null while the link is down.</param>
-/// <param name="clock">Tells the lag of the store.</param>
 internal sealed class AccessFollower(
-    NodeStore store, Func<LinkSession?> upstream, ILogClock clock, TimeProvider time, ILogger<AccessFollower> logger) : IAsyncDisposable
+    NodeStore store, Func<LinkSession?> upstream, TimeProvider time, ILogger<AccessFollower> logger) : IAsyncDisposable
 {
     /// <summary>Between two calls. Also the time that replication gets to bring a change first.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Between two scans through an older upstream, and the lag below which there is none.</summary>
-    private static readonly TimeSpan ScanPeriod = TimeSpan.FromSeconds(1);
+    /// <summary>After a step that has failed.</summary>
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    private readonly BackgroundLoop _loop = new(LoopKind.Access, ScanPeriod, time, logger);
+    private readonly BackgroundLoop _loop = new(LoopKind.Access, RetryPause, time, logger);
     private readonly AccessCopyFile _file = store.Access.Upstream;
 
     // What the upstream said last and was dealt with. Not the node's own version: an upstream that lags would never wait for that.
     private AccessVersion _seen;
-
-    // Of an older upstream, before the last scan through it.
-    private LogPosition _scanned;
 
     /// <summary>True once an upstream with data has been asked, so that the store or the copy has its access rights.</summary>
     public bool HasAsked { get; private set; }
@@ -45,7 +41,7 @@ internal sealed class AccessFollower(
             if (session is not null)
             {
                 using var bound = new CallCancellation(session.Lost, stop);
-                await AskAsync(session, bound.Token).ConfigureAwait(false);
+                await FollowAsync(session.Grains.GetGrain<IAccessGrain>(0), bound.Token).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (session!.Lost.IsCancellationRequested || IsOfLink(e))
@@ -63,33 +59,8 @@ internal sealed class AccessFollower(
     private static bool IsOfLink(Exception e) =>
         e is TimeoutException or OperationCanceledException or OrleansException or QuicksilverException { IsTransient: true };
 
-    private async Task AskAsync(LinkSession session, CancellationToken cancellation)
-    {
-        if (NewestAccess.FindSource(session) is { } source)
-        {
-            await FollowAsync(source, cancellation).ConfigureAwait(false);
-        }
-        else if (!(clock.Age <= ScanPeriod))
-        {
-            await Task.Delay(ScanPeriod - Pace, time, cancellation).ConfigureAwait(false);
-            await ScanAsync(session.Node, cancellation).ConfigureAwait(false);
-        }
-    }
-
     /// <summary>False for the rows of a neighbour that follows a restore which no upstream has confirmed.</summary>
     public Func<AccessVersion, bool> Believes { get; init; } = static _ => true;
-
-    /// <summary>As <see cref="FollowAsync"/> for an older upstream, which tells only whether it has any new revision.</summary>
-    internal async Task ScanAsync(INodeCalls source, CancellationToken cancellation)
-    {
-        var position = (await AnswerAsync(source.PingAsync(), cancellation).ConfigureAwait(false)).Position;
-        if (!store.Progress.Position.Covers(position) && !_scanned.Covers(position)
-            && await ScannedAccess.ReadAsync(source, store.Progress.Cluster, cancellation).ConfigureAwait(false) is { } copy)
-        {
-            Offer(copy);
-            _scanned = position;
-        }
-    }
 
     /// <summary>Waits for one answer of the upstream, and puts its rows in force if they are news.</summary>
     internal async Task FollowAsync(IAccessGrain source, CancellationToken cancellation)

@@ -56,7 +56,7 @@ internal sealed class ReplicaRole : INodeRole
             LearnedUpstreams = neighbours.LearnedUpstreams,
         };
         _router = new(node, _link, settings.Link.Transport is { } transport ? new(transport) : null);
-        _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>()) { Believes = _link.Believes };
+        _access = new(store, () => _link.Session, time, loggers.CreateLogger<AccessFollower>()) { Believes = _link.Believes };
         if (neighbours.Region is { } region)
         {
             var sources = new RegionValueSources(region, _router, _link.OnBehind, settings.Patience, time);

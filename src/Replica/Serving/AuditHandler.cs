@@ -30,8 +30,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
-        async ValueTask<AuditAnswer> Forward(IGrainFactory hub, CancellationToken stop) =>
-            Explain(await hub.GetGrain<ICatalogGrain>(0).Audit(request, stop).ConfigureAwait(false));
+        ValueTask<AuditAnswer> Forward(IGrainFactory hub, CancellationToken stop) => hub.GetGrain<ICatalogGrain>(0).Audit(request, stop);
         var answer = await reads.AnswerAsync(request.Requirement, view => Read(view, request), Forward, Refuse, cancellation).ConfigureAwait(false);
         return answer.Status != ReadStatus.TooOld || node.Role == NodeRole.Hub
             ? answer
@@ -43,12 +42,6 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         request.Keyspace is { } keyspace && !KeyspaceName.TryParse(keyspace.Value, out _) ? "Invalid keyspace name."
         : request.Limit is < 1 or > Limits.MaxScanRows ? $"The limit is {request.Limit}; it must be 1 to {Limits.MaxScanRows}."
         : null;
-
-    /// <summary>Version 0.3 gives this answer to every principal, whatever its rights are.</summary>
-    private static AuditAnswer Explain(AuditAnswer answer) =>
-        answer.Status == ReadStatus.Denied && KnownTexts.IsAuditUnsupported(answer.Problem)
-            ? Refuse(ReadStatus.Invalid, answer.Context, $"An upstream has this part of the audit. {AuditRequest.NeedsVersion}")
-            : answer;
 
     /// <summary>Rejects a caller for whom the filter would leave nothing, so that no one takes that for an empty audit.</summary>
     /// <param name="who">Null for a caller who may see all of it.</param>

@@ -36,8 +36,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
-        ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) =>
-            ForwardedRead.AskAsync(request.Requirement, asked => hub(request with { Requirement = asked }, grains, stop));
+        ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) => hub(request, grains, stop);
         var read = new DelegatedRead<HistoryAnswer>(
             request.Requirement, (view, stubs) => Judge(view, keyspace, request) ?? Read(view, keyspace, request, stubs), Forward, Refuse)
         {

@@ -70,10 +70,8 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     /// <inheritdoc/>
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) => watches.NextAsync(
         keyspace, request,
-        (hub, stop) => ForwardedRead.AskAsync(
-            ForwardedRegion.Add(node, request.Requirement, keyspace),
-            asked => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
-                .Watch(request with { MaxWait = TimeSpan.Zero, Requirement = asked }, stop)),
+        (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Watch(
+            request with { MaxWait = TimeSpan.Zero, Requirement = ForwardedRegion.Add(node, request.Requirement, keyspace) }, stop),
         cancellation);
 
     /// <inheritdoc/>

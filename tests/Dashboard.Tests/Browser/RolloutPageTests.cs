@@ -161,13 +161,6 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
             Assert.Equal(staged, (await viewer.GetAsync($"/api/rollouts/{keyspace}/staging")).GetProperty("staged").GetString());
         }
 
-        // As for nodes of version 0.3.
-        foreach (var request in new SummaryRequest[] { new(SummaryKind.List, "routes", null), new(SummaryKind.One, "routes.ring1", null) })
-        {
-            var plain = Assert.Single((await KeyspaceSummaries.ListPlainAsync(client, request, Stop)).Keyspaces);
-            Assert.Equal(("routes", "routes.next"), (plain.Name, plain.Source));
-        }
-
         Assert.Equal(HttpStatusCode.Forbidden, await OrderAsync(viewer, "abort"));
         Assert.Equal(HttpStatusCode.BadRequest, await OrderAsync(site, "abort", confirm: "route"));
         Assert.Equal(HttpStatusCode.NotFound, await OrderAsync(site, "off"));

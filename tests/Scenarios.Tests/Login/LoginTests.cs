@@ -160,23 +160,27 @@ public sealed class LoginTests(LoginCompany company) : IClassFixture<LoginCompan
     }
 
     [Fact]
-    public async Task Options_name_the_issuer_if_the_node_does_not()
+    public async Task A_proxy_that_hides_the_route_of_the_sign_in_is_named_as_the_cause()
     {
-        // A proxy that lacks the route, as a node of version 0.3 does.
-        await using var old = new TestIssuer();
-        old.Fault = async context =>
+        await using var proxy = new TestIssuer();
+        proxy.Fault = context =>
         {
-            var token = context.Request.Headers.Authorization.ToString().Split(' ')[^1];
-            (context.Response.StatusCode, var body) = context.Request.Path == "/login" ? (404, "") : await company.Cluster.GetAsync(token);
-            await context.Response.WriteAsync(body);
+            context.Response.StatusCode = 404;
+            return context.Response.WriteAsync("");
         };
-        await old.StartAsync();
-        var login = $"login {old.Url} --authorities {old.AuthorityFile} --browser";
-        Assert.Contains("Add --issuer URL and --client-id", await _qs.RunAsync(login, 2));
-        await _qs.RunAsync(
-            $"{login} --issuer {company.Url} --client-id qs --ca {company.Pem} --as editors",
-            person: (address, _) => OpenIdProvider.SignInAsync(address, company.Pem, "ada:Editor", Stop));
-        Assert.StartsWith("editors", await _qs.RunAsync("access whoami"));
-        await _qs.RunAsync($"access whoami --gateway localhost:{new Uri(old.Url).Port}", 2);
+        await proxy.StartAsync();
+        Assert.Contains("does not serve /login", await _qs.RunAsync($"login {proxy.Url} --authorities {proxy.AuthorityFile} --browser", 6));
+    }
+
+    [Fact]
+    public async Task A_stored_sign_in_without_the_UUID_of_its_cluster_works_only_at_its_addresses()
+    {
+        await _qs.LoginAsync("ada:Editor");
+        var uuid = _qs.Saved.Cluster.Uuid;
+        await File.WriteAllTextAsync(_qs.Path, (await File.ReadAllTextAsync(_qs.Path, Stop)).Replace($"\"{uuid}\"", "null"), Stop);
+        Assert.Null(_qs.Saved.Cluster.Uuid);
+
+        await _qs.RunAsync("access whoami");
+        await _qs.RunAsync($"access whoami --gateway localhost:{company.Cluster.Live.HttpPort("hub")}", 2);
     }
 }

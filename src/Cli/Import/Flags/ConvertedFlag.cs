@@ -122,7 +122,7 @@ internal sealed class ConvertedFlag(string name, Dialect dialect, HashSet<Draw> 
         if (draw.By != CallerAttributes.User || FlagForm.Of(_flag).Audience.Groups.Any(group => group.Percent < 100))
         {
             new FlagExtension(PercentBy: draw.By).WriteTo(_flag);
-            WarnOfExtension(draw.By);
+            WarnOfAttributes([draw.By]);
         }
     }
 
@@ -167,14 +167,8 @@ internal sealed class ConvertedFlag(string name, Dialect dialect, HashSet<Draw> 
         if (draw.By != CallerAttributes.User)
         {
             FilterEdits.SetDraws(_flag, null, draw.By);
-            WarnOfExtension(draw.By);
+            WarnOfAttributes([draw.By]);
         }
-    }
-
-    private void WarnOfExtension(string attribute)
-    {
-        Warn($"the flag '{name}' is off for packages and nodes before version 0.6, which lack its kind of percentage");
-        WarnOfAttributes([attribute]);
     }
 
     private void WarnOfAttributes(IEnumerable<string> attributes)

@@ -23,9 +23,9 @@ internal sealed class GetRead(NodeContext node, AccessGate access, ShardId shard
         return StateReader.GetMany(node, view, keyspace, request, stubs);
     }
 
-    public ValueTask<GetManyAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) => ForwardedRead.AskAsync(
-        ForwardedRegion.Add(node, Requirement, shard.Keyspace),
-        asked => hub.GetGrain<IShardGrain>(shard.ToGrainKey()).GetMany(request with { Requirement = asked }, stop));
+    public ValueTask<GetManyAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) =>
+        hub.GetGrain<IShardGrain>(shard.ToGrainKey())
+            .GetMany(request with { Requirement = ForwardedRegion.Add(node, Requirement, shard.Keyspace) }, stop);
 
     public GetManyAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, problem);
 }

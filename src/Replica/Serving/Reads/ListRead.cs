@@ -58,10 +58,8 @@ internal sealed class ListRead(NodeContext node, AccessGate access, ListKeyspace
         return new(ReadStatus.Ok, node.Answer(view.Progress), [.. keyspaces], false, null);
     }
 
-    public ValueTask<ListKeyspacesAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) => ForwardedRead.AskAsync(
-        Requirement,
-        asked => hub.GetGrain<ICatalogGrain>(0).List(request with { Requirement = asked }, stop),
-        lists => ForwardedRead.Merge(lists, request.Limit));
+    public ValueTask<ListKeyspacesAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) =>
+        hub.GetGrain<ICatalogGrain>(0).List(request, stop);
 
     public ListKeyspacesAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, [], false, problem);
 }

@@ -27,8 +27,8 @@ internal sealed class ResolveRead(NodeContext node, AccessGate access, KeyspaceN
         return new(ReadStatus.Ok, node.Rings.Answer(view, keyspace.Id, requirement), keyspace, null) { Corrections = view.Corrections.Text };
     }
 
-    public ValueTask<ResolveAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) => ForwardedRead.AskAsync(
-        ForwardedRegion.Add(node, requirement, name), asked => hub.GetGrain<ICatalogGrain>(0).Resolve(name, asked, stop));
+    public ValueTask<ResolveAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) =>
+        hub.GetGrain<ICatalogGrain>(0).Resolve(name, ForwardedRegion.Add(node, requirement, name), stop);
 
     public ResolveAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => status == ReadStatus.Unavailable && IsHidden()
         ? new(ReadStatus.KeyspaceNotFound, context, null, null)

@@ -75,9 +75,9 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
             : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), ForeignCursor);
     }
 
-    public ValueTask<ScanAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) => ForwardedRead.AskAsync(
-        ForwardedRegion.Add(node, Requirement, keyspace),
-        asked => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request with { Requirement = asked }, stop));
+    public ValueTask<ScanAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) =>
+        hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
+            .Scan(request with { Requirement = ForwardedRegion.Add(node, Requirement, keyspace) }, stop);
 
     public ScanAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, default, problem);
 
