@@ -10,7 +10,7 @@ info:
     **Bodies** may have `Content-Encoding: gzip`; the limits then count the decoded bytes. To store a compressed file as it is, leave the header out.
     Other compressions and form uploads get status 415. A body that is cut off or has `Content-Range` gets 400, so an upload cannot be resumed.
     A body where none is taken gets 400 too, unless it is empty, such as `{}`. The `Content-Type` of a value is not stored.
-    JSON may be UTF-8 or UTF-16, with or without a byte order mark. If it is neither, the `charset` of `Content-Type` applies.
+    JSON is UTF-8, or starts with a byte order mark. Otherwise, the `charset` of `Content-Type` applies.
 
     **URLs** can have up to 8 KiB. Longer ones get status 414. Over HTTP/2, URLs of 32 KiB or more get 431, or close the connection.
 

@@ -15,10 +15,10 @@ public sealed class InputTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private static async Task<List<string>> ReadAsync(Stream file, ImportFormat format = ImportFormat.Ndjson)
+    private static async Task<List<string>> ReadAsync(Stream file, ImportFormat format = ImportFormat.Ndjson, Encoding? named = null)
     {
         var read = new List<string>();
-        await foreach (var (number, record, problem) in RecordReader.ReadAsync(await TextInput.OpenAsync(file, Stop), format, Stop))
+        await foreach (var (number, record, problem) in RecordReader.ReadAsync(await TextInput.OpenAsync(file, named, Stop), format, Stop))
         {
             read.Add(record is null ? $"{number}: {problem}" : $"{record.Key}={Encoding.UTF8.GetString(record.Value)}");
         }
@@ -33,12 +33,33 @@ public sealed class InputTests
 
     [Theory]
     [MemberData(nameof(Encodings))]
-    public async Task A_file_in_any_unicode_encoding_is_read_with_and_without_a_mark(string name, bool marked)
+    public async Task A_file_is_read_in_the_encoding_that_its_mark_or_the_user_names(string name, bool marked)
     {
         var encoding = Encoding.GetEncoding(name);
         byte[] file = [.. marked ? encoding.GetPreamble() : [], .. encoding.GetBytes(Lines)];
-        Assert.Equal(["a=wert ä", "b=😀"], await ReadAsync(new MemoryStream(file)));
-        Assert.Equal(["a=wert ä", "b=😀"], await ReadAsync(new ByteByByte(file)));
+        var named = marked || name == "utf-8" ? null : encoding;
+        Assert.Equal(["a=wert ä", "b=😀"], await ReadAsync(new MemoryStream(file), named: named));
+        Assert.Equal(["a=wert ä", "b=😀"], await ReadAsync(new ByteByByte(file), named: named));
+    }
+
+    [Theory]
+    [InlineData("utf-16", "--encoding utf-16le")]
+    [InlineData("utf-16BE", "--encoding utf-16be")]
+    [InlineData("latin1", "Line 10001 is not valid UTF-8")]
+    [InlineData("latin1", "--encoding windows-1252")]
+    public async Task A_file_in_another_encoding_without_a_mark_is_rejected_before_its_first_record(string name, string expected)
+    {
+        var text = string.Concat(Enumerable.Repeat("key,value\n", 10_000)) + "k,café";
+        using var file = new MemoryStream(Encoding.GetEncoding(name).GetBytes(text));
+        var e = await Assert.ThrowsAsync<InvalidDataException>(() => TextInput.OpenAsync(file, Stop));
+        Assert.Contains(expected, e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_file_that_ends_within_a_character_of_its_encoding_is_rejected()
+    {
+        using var file = new MemoryStream([.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(Lines)[..^1]]);
+        await Assert.ThrowsAsync<InvalidDataException>(() => TextInput.OpenAsync(file, Stop));
     }
 
     [Fact]
@@ -149,27 +170,28 @@ public sealed class InputTests
     [InlineData("consul", "[{\"key\":\"caf\u00e9\",\"value\":\"\"}]")]
     [InlineData("json", "{\"k\":\"caf\u00e9\"}")]
     [InlineData("json", "{\"caf\u00e9\":\"v\"}")]
-    public async Task A_document_in_a_legacy_code_page_is_named_as_that(string format, string file)
+    [InlineData("csv", "key,value\nk,caf\u00e9\n")]
+    public async Task A_piped_document_in_a_legacy_code_page_is_named_as_that(string format, string file)
     {
         var said = "";
         try
         {
-            said = string.Join('|', await ReadAsync(new MemoryStream(Encoding.Latin1.GetBytes(file)), Enum.Parse<ImportFormat>(format, ignoreCase: true)));
+            said = string.Join('|', await ReadAsync(new ByteByByte(Encoding.Latin1.GetBytes(file)), Enum.Parse<ImportFormat>(format, ignoreCase: true)));
         }
         catch (InvalidDataException e)
         {
             said = e.Message;
         }
 
-        Assert.Contains("not valid UTF-8 text", said, StringComparison.Ordinal);
+        Assert.Matches("not valid UTF-8.*--encoding", said);
     }
 
     [Fact]
     public void A_line_in_a_legacy_code_page_is_named_as_that()
     {
         var e = Assert.Throws<FormatException>(() => ImportRecord.Parse([.. "{\"key\":\"caf"u8, 0xE9, .. "\",\"value\":\"b\"}"u8]));
-        Assert.Contains("not valid UTF-8 text (byte 0xE9 at 12)", e.Message, StringComparison.Ordinal);
-        Assert.Contains("iconv", e.Message, StringComparison.Ordinal);
+        Assert.Contains("not valid UTF-8 text", e.Message, StringComparison.Ordinal);
+        Assert.Contains("--encoding", e.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -13,7 +13,6 @@ public static class SavedText
         {
             ("UTF-8 with a mark", crlf, new UTF8Encoding(true)),
             ("UTF-16", crlf, new UnicodeEncoding(false, true)),
-            ("UTF-16 without a mark", crlf, new UnicodeEncoding(false, false)),
             ("UTF-16, big-endian", text, new UnicodeEncoding(true, true)),
             ("UTF-32", text, new UTF32Encoding(false, true)),
             ("CR", text.ReplaceLineEndings("\r"), new UTF8Encoding(false)),

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
@@ -82,39 +83,35 @@ internal static class RequestBody
         return bytes.WrittenMemory;
     }
 
-    /// <summary>JSON as UTF-8 without a byte order mark, however it was sent.</summary>
+    /// <summary>JSON as UTF-8 without a byte order mark.</summary>
     public static async Task<ReadOnlyMemory<byte>> ReadJsonAsync(HttpContext context, int max) =>
         ToUtf8(await ReadAsync(context, max).ConfigureAwait(false), context.Request.ContentType);
 
     private static ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> body, string? type)
     {
-        // JSON begins with a character of ASCII, which tells UTF-16 also without a mark.
-        var (name, mark) = body.Span switch
-        {
-            [0xEF, 0xBB, 0xBF, ..] => ("utf-8", 3),
-            [0xFF, 0xFE, ..] => ("utf-16le", 2),
-            [0xFE, 0xFF, ..] => ("utf-16be", 2),
-            [not 0, 0, ..] => ("utf-16le", 0),
-            [0, not 0, ..] => ("utf-16be", 0),
-            _ => ((string?)null, 0),
-        };
-        body = body[mark..];
-
         // Whatever the charset says: libraries name ISO-8859-1 by default, and real text in such a charset is hardly ever valid UTF-8.
-        if (name is null or "utf-8" && Utf8.IsValid(body.Span))
+        if (Utf8.IsValid(body.Span) && !body.Span.Contains((byte)0))
         {
-            return body;
+            return body.Span.StartsWith(Encoding.UTF8.Preamble) ? body[Encoding.UTF8.Preamble.Length..] : body;
         }
 
-        name ??= MediaTypeHeaderValue.TryParse(type, out var parsed) && parsed.Charset.Length > 0 ? HeaderUtilities.RemoveQuotes(parsed.Charset).ToString() : "utf-8";
+        var encoding = TextFile.MarkedEncodingOf(body.Span)
+            ?? EncodingOf(MediaTypeHeaderValue.TryParse(type, out var parsed) && parsed.Charset.Length > 0
+                ? HeaderUtilities.RemoveQuotes(parsed.Charset).ToString()
+                : "utf-8");
         try
         {
-            return Encoding.UTF8.GetBytes(EncodingOf(name).GetString(body.Span));
+            if (encoding.GetString(body.Span) is var text && !text.Contains('\0'))
+            {
+                return Encoding.UTF8.GetBytes(text.TrimStart('\uFEFF'));
+            }
         }
         catch (DecoderFallbackException)
         {
-            throw new BadRequestException($"The body is not text in {name}. Send it as UTF-8, or name its charset in Content-Type.");
+            // The same advice as for zeros, which no JSON has.
         }
+
+        throw new BadRequestException($"The body is not text in {encoding.WebName}. Send it as UTF-8, or name its charset in Content-Type.");
     }
 
     private static Encoding EncodingOf(string name)

@@ -20,11 +20,11 @@ internal static class CheckedOutText
     /// </summary>
     public static byte[] ValueOf(byte[] file, bool isRaw)
     {
-        if (ToUtf8(file) is not { } text)
+        var isMarked = TextFile.MarkedEncodingOf(file) is not null;
+        if ((!isMarked && IsText(file) ? file : ToUtf8(file)) is not { } text)
         {
             // Text in a legacy code page would reach readers as invalid UTF-8, and with the line ends of the checkout.
-            var looksLikeText = !file.AsSpan().ContainsAny(s_binary)
-                || (TextFile.EncodingOf(file) is (_, > 0) && TextFile.TextOf(file) is null);
+            var looksLikeText = !file.AsSpan().ContainsAny(s_binary) || (isMarked && TextFile.TextOf(file) is null);
             if (looksLikeText && !isRaw)
             {
                 var lossy = Encoding.UTF8.GetString(file);
@@ -39,6 +39,12 @@ internal static class CheckedOutText
         if (isRaw)
         {
             return file;
+        }
+
+        // As a binary file it would be stored unchanged, and only some readers would take it for text.
+        if (!isMarked && file.AsSpan().Contains((byte)0))
+        {
+            throw new FormatException($"it is {TextFile.NotText}. Save the file as UTF-8, or keep all bytes with --raw.");
         }
 
         if (text.AsSpan().ContainsAny((byte)'\r', (byte)0x1A))
@@ -81,16 +87,7 @@ internal static class CheckedOutText
         return null;
     }
 
-    /// <summary>Without a byte-order mark; null if it is not text.</summary>
-    private static byte[]? ToUtf8(byte[] file)
-    {
-        var text = TextFile.EncodingOf(file) switch
-        {
-            null => null,
-            (null, 0) => file,
-            (null, var markBytes) => file[markBytes..],
-            _ => TextFile.TextOf(file) is { } decoded ? Encoding.UTF8.GetBytes(decoded) : null,
-        };
-        return text is not null && IsText(text) ? text : null;
-    }
+    /// <summary>What readers of flags and settings would take the bytes for; null if that is not text.</summary>
+    private static byte[]? ToUtf8(byte[] file) =>
+        TextFile.TextOf(file) is { } decoded && Encoding.UTF8.GetBytes(decoded) is var text && IsText(text) ? text : null;
 }

@@ -114,7 +114,7 @@ internal static class DashboardCommand
 
             return new(issuer, id)
             {
-                ClientSecret = secret is null ? null : TextFile.Read(secret, isStrict: false).Trim(), Scopes = scopes,
+                ClientSecret = secret is null ? null : TextFile.Parse(secret, isStrict: true, text => text.Trim()), Scopes = scopes,
                 Address = address is null ? null : new Uri(address, UriKind.RelativeOrAbsolute), Contact = parsed.GetValue(Contact),
             };
         }

@@ -276,11 +276,13 @@ internal sealed class ImportRun
         }
         catch (FormatException e)
         {
-            throw new InvalidDataException($"{_plan.Name} cannot be imported: {e.Message} Nothing was imported.", e);
+            var advice = e.InnerException is DecoderFallbackException ? $" To import it as it is, {TextInput.EncodingAdvice}" : "";
+            throw new InvalidDataException($"{_plan.Name} cannot be imported: {e.Message} Nothing was imported.{advice}", e);
         }
         catch (DecoderFallbackException e)
         {
-            throw new InvalidDataException($"{_plan.Name} begins as UTF-16 or UTF-32 text and is invalid after line {_last}.", e);
+            throw new InvalidDataException(
+                $"After line {_last}, {_plan.Name} is not text in the encoding that its byte-order mark or --encoding names.", e);
         }
         catch (InvalidDataException e)
         {

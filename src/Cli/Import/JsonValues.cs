@@ -109,7 +109,7 @@ internal sealed class JsonValues(Stream text, int maxBytes)
         }
         catch (InvalidOperationException e)
         {
-            throw new InvalidDataException("A name in it is not valid UTF-8 text. Convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8.", e);
+            throw new InvalidDataException($"A name in it is not valid UTF-8 text. Save the file as UTF-8, or {TextInput.EncodingAdvice}.", e);
         }
 
         Line += _buffer.AsSpan(_start, (int)reader.BytesConsumed).Count((byte)'\n');

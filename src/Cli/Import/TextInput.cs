@@ -6,11 +6,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Import;
 
 /// <summary>
-/// Looks at the first bytes of what is imported, once, and gives it as UTF-8 without a mark: gzip is unpacked, UTF-16 and UTF-32 are converted, as
-/// Windows PowerShell and editors write them. What is neither text nor gzip is refused by its name.
+/// Gives what is imported as UTF-8 without a mark. It unpacks gzip, and converts the encoding that a byte-order mark or the user names.
+/// What is neither text nor gzip is refused by its name.
 /// </summary>
 internal static class TextInput
 {
+    public const string EncodingAdvice = "name its encoding, as in --encoding windows-1252";
+
     private static readonly (byte[] Mark, string Name, string Tool)[] Packed =
     [
         ([0x28, 0xB5, 0x2F, 0xFD], "compressed with zstd", "zstd -dc"), ([0xFD, (byte)'7', (byte)'z', (byte)'X', (byte)'Z'], "compressed with xz", "xz -dc"),
@@ -23,8 +25,21 @@ internal static class TextInput
     /// <summary>Throws <see cref="InvalidDataException"/> where it cannot be text.</summary>
     public static Task<HeadStream> OpenAsync(Stream input, CancellationToken cancellation) => OpenAsync(input, null, cancellation);
 
-    /// <param name="assumed">The encoding of a file whose first bytes do not tell it; null for UTF-8.</param>
+    /// <summary>A file is read to its end first, so that no part is imported of one that is in another encoding. A pipe cannot be.</summary>
+    /// <param name="assumed">The encoding of a file without a byte-order mark; null for UTF-8.</param>
     public static async Task<HeadStream> OpenAsync(Stream input, Encoding? assumed, CancellationToken cancellation)
+    {
+        if (input.CanSeek)
+        {
+            var start = input.Position;
+            await ThrowIfInvalidAsync(await DecodeAsync(input, assumed, cancellation), cancellation);
+            input.Position = start;
+        }
+
+        return await DecodeAsync(input, assumed, cancellation);
+    }
+
+    private static async Task<HeadStream> DecodeAsync(Stream input, Encoding? assumed, CancellationToken cancellation)
     {
         var head = await LookAsync(input, cancellation);
         if (head.Head.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]))
@@ -45,15 +60,63 @@ internal static class TextInput
             }
         }
 
-        if (TextFile.EncodingOf(head.Head) is not var (encoding, markBytes))
+        var marked = TextFile.MarkedEncodingOf(head.Head);
+        head.Skip(marked?.Preamble.Length ?? 0);
+        var encoding = marked ?? (assumed is { IsSingleByte: true } && await IsUtf8Async(head, cancellation) ? null : assumed);
+        try
         {
-            throw new InvalidDataException("The file is binary, not text. Nothing was imported. Import reads what export wrote: one JSON object per line.");
+            head = encoding is null or UTF8Encoding
+                ? head
+                : await LookAsync(Encoding.CreateTranscodingStream(head, encoding, TextFile.StrictUtf8), cancellation);
+        }
+        catch (DecoderFallbackException e)
+        {
+            throw Undecodable(e);
         }
 
-        head.Skip(markBytes);
-        encoding ??= markBytes == 0 && assumed is not null && !(assumed.IsSingleByte && await IsUtf8Async(head, cancellation)) ? assumed : null;
-        return encoding is null ? head : await LookAsync(Encoding.CreateTranscodingStream(head, encoding, new UTF8Encoding(false)), cancellation);
+        return marked is null && head.Head.Contains((byte)0)
+            ? throw new InvalidDataException($"The file is {TextFile.NotText}. Save it as UTF-8 text. Nothing was imported. "
+                + "To import UTF-16 as it is, add --encoding utf-16le or --encoding utf-16be")
+            : head;
     }
+
+    private static async Task ThrowIfInvalidAsync(Stream text, CancellationToken cancellation)
+    {
+        const int BufferBytes = 64 * 1024;
+        var (bytes, letters) = (new byte[BufferBytes], new char[TextFile.StrictUtf8.GetMaxCharCount(BufferBytes)]);
+        var decoder = TextFile.StrictUtf8.GetDecoder();
+        for (var (line, read) = (1L, 1); read > 0; line += bytes.AsSpan(0, read).Count((byte)'\n'))
+        {
+            try
+            {
+                read = await text.ReadAsync(bytes, cancellation);
+            }
+            catch (DecoderFallbackException e)
+            {
+                throw Undecodable(e);
+            }
+            catch (InvalidDataException e)
+            {
+                throw new InvalidDataException("The file is truncated or corrupted gzip. Copy it again. Nothing was imported.", e);
+            }
+
+            try
+            {
+                _ = decoder.GetChars(bytes, 0, read, letters, 0, flush: read == 0);
+            }
+            catch (DecoderFallbackException e)
+            {
+                line += bytes.AsSpan(0, Math.Clamp(e.Index, 0, read)).Count((byte)'\n');
+                throw new InvalidDataException(
+                    $"Line {line} is not valid UTF-8 text. Save the file as UTF-8. Nothing was imported. "
+                    + $"To import it as it is, {EncodingAdvice}", e);
+            }
+        }
+    }
+
+    private static InvalidDataException Undecodable(DecoderFallbackException cause) => new(
+        "The file is truncated, or is not text in the encoding that was named for it. Save it as UTF-8. Nothing was imported. "
+        + "A byte-order mark names the encoding, or else --encoding.", cause);
 
     /// <summary>True if the first megabytes have letters in UTF-8, and nothing else. The source of a nightly file can change its encoding.</summary>
     private static async Task<bool> IsUtf8Async(HeadStream file, CancellationToken cancellation)

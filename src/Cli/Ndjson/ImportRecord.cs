@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Quicksilver.Model;
@@ -195,20 +194,8 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
     {
         if (!Utf8.IsValid(bytes))
         {
-            throw new FormatException($"it is not valid UTF-8 text (byte 0x{bytes[EndOfText(bytes)]:X2} at {EndOfText(bytes) + 1}); convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8");
+            throw new FormatException($"it is not valid UTF-8 text. Save the file as UTF-8, or {Import.TextInput.EncodingAdvice}");
         }
-    }
-
-    /// <summary>Where the first byte is that is not UTF-8.</summary>
-    private static int EndOfText(ReadOnlySpan<byte> line)
-    {
-        var end = 0;
-        while (Rune.DecodeFromUtf8(line[end..], out _, out var length) == OperationStatus.Done)
-        {
-            end += length;
-        }
-
-        return end;
     }
 
     private static string FirstSentence(string text) => text.Split(". ")[0].TrimEnd('.');

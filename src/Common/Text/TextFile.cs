@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// Reads the files that people write, as editors and shells save them: UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, with any line ends.
+/// Reads the files that people write: in UTF-8, or in the encoding that a byte-order mark names, with any line ends.
 /// No message has text of the file, which may be secret.
 /// </summary>
 internal static class TextFile
@@ -14,7 +14,11 @@ internal static class TextFile
 
     public const int MaxBytes = 16 << 20;
 
-    private static readonly UTF8Encoding StrictUtf8 = new(false, true);
+    /// <summary>What a file with zero bytes is. They are valid UTF-8, so no decoder rejects them.</summary>
+    public const string NotText = "binary, or UTF-16 without a byte-order mark";
+
+    /// <summary>Throws <see cref="DecoderFallbackException"/>, and has no preamble.</summary>
+    public static readonly UTF8Encoding StrictUtf8 = new(false, true);
 
     /// <summary>JSON as .NET's configuration and editors take it.</summary>
     public static JsonDocumentOptions JsonOptions => new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -32,8 +36,13 @@ internal static class TextFile
     /// <summary>As <see cref="Read"/>, for the bytes of a file.</summary>
     public static string Decode(byte[] bytes, bool isStrict, bool keepsBlanks = false)
     {
-        var (encoding, markBytes) = EncodingOf(bytes) ?? (isStrict ? throw new FormatException("it is binary, not text.") : (null, 0));
-        encoding ??= StrictUtf8;
+        var encoding = MarkedEncodingOf(bytes) ?? StrictUtf8;
+        var markBytes = encoding.Preamble.Length;
+        if (markBytes == 0 && Array.IndexOf(bytes, (byte)0) is >= 0 and var zero && (isStrict || zero < sizeof(char)))
+        {
+            throw new FormatException($"it is {NotText}. Save the file as UTF-8.");
+        }
+
         try
         {
             return Tidy(encoding.GetString(bytes.AsSpan(markBytes)), keepsBlanks);
@@ -67,7 +76,7 @@ internal static class TextFile
     {
         try
         {
-            return EncodingOf(value) is var (encoding, markBytes) ? (encoding ?? StrictUtf8).GetString(value[markBytes..]) : null;
+            return StoredEncodingOf(value) is var (encoding, markBytes) ? (encoding ?? StrictUtf8).GetString(value[markBytes..]) : null;
         }
         catch (DecoderFallbackException)
         {
@@ -94,10 +103,25 @@ internal static class TextFile
     }
 
     /// <summary>
-    /// The encoding by the first bytes: null in the pair for UTF-8, and no pair for what is not text. Without a mark the zeros tell, because each of our
-    /// formats starts with two ASCII characters (RFC 4627, 3).
+    /// The encoding that a byte-order mark names, which is its preamble; null without a mark. Unlike that of a <see cref="StreamReader"/>,
+    /// it throws <see cref="DecoderFallbackException"/>.
     /// </summary>
-    public static (Encoding? Encoding, int MarkBytes)? EncodingOf(ReadOnlySpan<byte> head) => head switch
+    public static Encoding? MarkedEncodingOf(ReadOnlySpan<byte> head)
+    {
+        const int MaxMarkBytes = 4;
+        using var start = new MemoryStream(head[..Math.Min(head.Length, MaxMarkBytes)].ToArray());
+        using var reader = new StreamReader(start, Encoding.Latin1, detectEncodingFromByteOrderMarks: true, MaxMarkBytes);
+        _ = reader.Peek();
+        return reader.CurrentEncoding == Encoding.Latin1
+            ? null
+            : Encoding.GetEncoding(reader.CurrentEncoding.CodePage, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
+    }
+
+    /// <summary>
+    /// Null in the pair for UTF-8, and no pair for what is not text. Without a mark the zeros tell (RFC 4627, 3).
+    /// Invariant: this never changes, because it decides what stored flags and settings mean.
+    /// </summary>
+    private static (Encoding? Encoding, int MarkBytes)? StoredEncodingOf(ReadOnlySpan<byte> head) => head switch
     {
         [0xEF, 0xBB, 0xBF, ..] => (null, 3),
         [0xFF, 0xFE, 0, 0, ..] => (new UTF32Encoding(false, false, true), 4),

@@ -118,8 +118,8 @@ internal sealed class Backchannel : IDisposable
     private async Task<(HttpStatusCode, JsonObject?)> SendAsync(HttpRequestMessage request)
     {
         using var response = await Http.SendAsync(request).ConfigureAwait(false);
-        var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
-        return (response.StatusCode, PersonClaims.Read(TextFile.Decode(body, isStrict: false)));
+        using var body = new StreamReader(await response.Content.ReadAsStreamAsync().ConfigureAwait(false));
+        return (response.StatusCode, PersonClaims.Read(await body.ReadToEndAsync().ConfigureAwait(false)));
     }
 
     private async Task<T> CallAsync<T>(Func<OpenIdConnectConfiguration, Task<T>> call)

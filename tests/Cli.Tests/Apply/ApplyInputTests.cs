@@ -74,6 +74,7 @@ public sealed class ApplyInputTests : IDisposable
     [InlineData("a", "1\r\n<<<<<<< HEAD\r\n2\r\n=======\r\n3\r\n>>>>>>> main\r\n", "d/a: line 2: it is a merge conflict marker")]
     [InlineData("a", "version https://git-lfs.github.com/spec/v1\noid sha256:1\nsize 1\n", "d/a: line 1: it is a Git LFS pointer")]
     [InlineData("a", "one\ncafé", "d/a: line 2: it is not valid text")]
+    [InlineData("a", "o\0n\0", "d/a: it is binary, or UTF-16 without a byte-order mark. Save the file as UTF-8")]
     [InlineData("GOOD/x", "1", "d/good: it differs from 'GOOD' only by case")]
     public async Task Bad_file_of_a_directory_is_named(string name, string content, string expected)
     {
@@ -92,6 +93,7 @@ public sealed class ApplyInputTests : IDisposable
     [InlineData("appsettings", "{\n\"a\": x }", "f: it is not valid JSON in line 2")]
     [InlineData("env", "A=\"1\n<<<<<<< HEAD\n2\"", "f: line 2: it is a merge conflict marker")]
     [InlineData("env", "version https://git-lfs.github.com/spec/v1\n", "f: line 1: it is a Git LFS pointer")]
+    [InlineData("env", "A\0=\01\0", "f: The file is binary, or UTF-16 without a byte-order mark. Save it as UTF-8")]
     [InlineData("appsettings", "{}", "f: it has no keys")]
     public Task Bad_record_is_named(string format, string content, string expected) =>
         AssertRejectedAsync(expected, Write("f", Encoding.UTF8.GetBytes(content)), "--format", format);

@@ -65,7 +65,7 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("key,value\n,1", "csv", "line 2 is left out: its key is empty")]
     [InlineData("key,value\na,\"1\nb,2\n", "csv", "line 2 is left out: a cell starts with a quote")]
     [InlineData("key,value\na,\"1\"\"", "csv", "line 2 is left out: a cell starts with a quote")]
-    [InlineData("key,value\na,1\nb,ü", "csv", "line 3 is left out: it is not valid UTF-8")]
+    [InlineData("key,value\na,1\nb,ü", "csv", "Line 3 is not valid UTF-8")]
     [InlineData("key,n\na,\"1,5\"", "csv --json-column n", "line 2 is left out: its column 'n' is not JSON")]
     [InlineData("a,1\nkey,value\nz,2", "csv", "line 1 looks like a row")]
     [InlineData("from;to\n/a;/b", "csv", "Line 1 has 'from', 'to'")]

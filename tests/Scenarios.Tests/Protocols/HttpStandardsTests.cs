@@ -132,10 +132,11 @@ public sealed class HttpStandardsTests(SharedCluster shared) : IDisposable
         var key = await KeyAsync("charset");
         byte[] In(Encoding encoding, string value, bool mark = false) => [.. mark ? encoding.GetPreamble() : [], .. encoding.GetBytes($$"""{"mutations":[{"put":"charset","value":"{{value}}"}]}""")];
         (await SendAsync("POST", Space, In(Encoding.Latin1, "grün"))).Is(400, "charset");
+        (await SendAsync("POST", Space, In(Encoding.Unicode, "green"))).Is(400, "charset");
         (await SendAsync("POST", Space, In(Encoding.Latin1, "grün"), ("Content-Type", "application/json; charset=klingon"))).Is(415, "klingon");
         foreach (var (encoding, mark, charset, value) in new[]
         {
-            (Encoding.Unicode, true, "utf-8", "blå"), (Encoding.BigEndianUnicode, false, "utf-16", "żółty"), (Encoding.Latin1, false, "\"ISO-8859-1\"", "grün"),
+            (Encoding.Unicode, true, "utf-8", "blå"), (Encoding.BigEndianUnicode, false, "utf-16be", "żółty"), (Encoding.Latin1, false, "\"ISO-8859-1\"", "grün"),
             (CodePagesEncodingProvider.Instance.GetEncoding(1252)!, false, "windows-1252", "5 €"), (Encoding.UTF8, false, "ISO-8859-1", "weiß"),
         })
         {

@@ -56,7 +56,7 @@ internal sealed class CsvOptions
 
     public Option<string?> Encoding { get; } = new("--encoding")
     {
-        Description = "The encoding of a file that is not Unicode, such as windows-1252", HelpName = "NAME",
+        Description = "The encoding of a file that is not UTF-8 and has no byte-order mark, such as windows-1252", HelpName = "NAME",
     };
 
     /// <summary>Null if no option names a column.</summary>
@@ -99,11 +99,11 @@ internal sealed class CsvOptions
         try
         {
             System.Text.Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
-            return System.Text.Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, TextRows.Marking);
+            return System.Text.Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
-            throw new ArgumentException($"--encoding is '{name}', which is not known. Examples are windows-1252, iso-8859-2 and shift_jis.", e);
+            throw new ArgumentException($"--encoding is '{name}', which is not known. Examples are windows-1252, utf-16le and shift_jis.", e);
         }
     }
 }

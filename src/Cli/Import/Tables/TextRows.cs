@@ -35,7 +35,7 @@ internal sealed class TextRows : IDisposable
     private const string BadQuote =
         "a cell starts with a quote, but does not end with it, or has a space outside its quotes. Within a quoted cell, write each quote twice";
 
-    private const string BadText = "it is not valid UTF-8. Save the file as UTF-8, or name its encoding, as in --encoding windows-1252";
+    private const string BadText = $"it is not valid UTF-8. Save the file as UTF-8, or {TextInput.EncodingAdvice}";
 
     private readonly CsvParser _parser;
     private bool _hasBadQuote;
@@ -61,7 +61,7 @@ internal sealed class TextRows : IDisposable
     }
 
     /// <summary>Keeps the place of bytes that cannot be decoded, so that the message can name their line.</summary>
-    public static DecoderFallback Marking { get; } = new DecoderReplacementFallback($"{Invalid}");
+    private static DecoderFallback Marking { get; } = new DecoderReplacementFallback($"{Invalid}");
 
     /// <summary>Returns null at the end. Throws <see cref="InvalidDataException"/> if a cell is too long.</summary>
     public async ValueTask<TextRow?> ReadAsync(CancellationToken cancellation)
