@@ -133,7 +133,8 @@ public sealed class CertificateFileTests : IDisposable
             (PemEncoding.WriteString("PRIVATE KEY", [.. Convert.FromHexString("302e020100300506032b657004220420"), .. new byte[32]]), "Ed25519"),
             (own.Key.ExportSubjectPublicKeyInfoPem(), "line 1 starts a block PUBLIC KEY"),
             ($"{own.Key.ExportPkcs8PrivateKeyPem()}\n{RsaKey.Value}", "second private key in line 6"),
-            (PemEncoding.WriteString("PRIVATE KEY", own.Key.ExportPkcs8PrivateKey().AsSpan(0, 60)), "key in line 1 is incomplete"),
+            (PemEncoding.WriteString("PRIVATE KEY", own.Key.ExportPkcs8PrivateKey().AsSpan(0, 60)), "key in line 1 is corrupted"),
+            (own.Key.ExportPkcs8PrivateKeyPem()[..100], "key in line 1 is incomplete"),
         })
         {
             Write(own, key: key);
@@ -143,9 +144,13 @@ public sealed class CertificateFileTests : IDisposable
         File.Delete(_files.Key);
         AssertRefused(_files.Key, "Could not find");
         Write(own, certificate: $"\n{own.Text[..200]}");
-        AssertRefused(_files.Certificate, "starts in line 2 lacks its last line");
+        AssertRefused(_files.Certificate, "certificate in line 2 is incomplete");
+        Write(own, certificate: $"{_root.Text[..200]}\n{own.Text}");
+        AssertRefused(_files.Certificate, "certificate in line 1 is incomplete");
+        File.WriteAllBytes(_files.Certificate, Encoding.Unicode.GetBytes(own.Text));
+        AssertRefused(_files.Certificate, "UTF-16 without a byte-order mark");
         Write(own, certificate: own.Text.Insert(100, "!"));
-        AssertRefused(_files.Certificate, "line 3 has a character that is not base64");
+        AssertRefused(_files.Certificate, "certificate in line 1 is incomplete or corrupted");
         Write(own, certificate: _root.Text + own.Text);
         AssertRefused(_files.Certificate, "must be the first");
         File.WriteAllBytes(_files.Certificate, own.Certificate.RawData);

@@ -43,10 +43,7 @@ internal sealed class Credentials : IDisposable
     public static Credentials Read(string file) => TextFile.Parse(file, isStrict: false, Parse);
 
     /// <summary>Reads what <see cref="ToString"/> writes. Throws <see cref="FormatException"/>.</summary>
-    public static Credentials Parse(string text) => Parse(text, skipsCutBlocks: false);
-
-    /// <param name="skipsCutBlocks">As for <see cref="Pem.ReadCertificates(string, bool)"/>.</param>
-    public static Credentials Parse(string text, bool skipsCutBlocks)
+    public static Credentials Parse(string text)
     {
         string? principal = null, cluster = null;
         foreach (var line in text.Split('\n', StringSplitOptions.TrimEntries))
@@ -64,7 +61,7 @@ internal sealed class Credentials : IDisposable
                 : "it is not a file of credentials, because it lacks the lines 'principal: NAME' and 'cluster: UUID'. qs access add makes one.");
         }
 
-        var authorities = Pem.ReadCertificates(text, skipsCutBlocks);
+        var authorities = Pem.ReadCertificates(text);
         var key = Pem.ReadKey(text);
         if (key is ECDsa ecdsa)
         {

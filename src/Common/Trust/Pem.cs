@@ -1,4 +1,3 @@
-using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
@@ -6,36 +5,26 @@ using System.Text.RegularExpressions;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// Certificates and private keys in a text of <see cref="TextFile"/> (RFC 7468). Throws <see cref="FormatException"/> with the line. The reader of the
-/// runtime skips without a word a block that is cut, or that follows another one in the same line.
+/// Certificates and private keys in a text of <see cref="TextFile"/> (RFC 7468). Throws <see cref="FormatException"/> with the line.
+/// The runtime gets one block at a time. In a whole text, it silently skips a block that is truncated, or that follows another one in
+/// the same line.
 /// </summary>
 internal static partial class Pem
 {
-    private const string RsaOid = "1.2.840.113549.1.1.1";
-    private const string EcOid = "1.2.840.10045.2.1";
-
     /// <summary>The certificates, in order; maybe none.</summary>
-    public static X509Certificate2Collection ReadCertificates(string text) => ReadCertificates(text, skipsCutBlocks: false);
-
-    /// <param name="skipsCutBlocks">Reads as the runtime does, and throws its <see cref="CryptographicException"/>.</param>
-    public static X509Certificate2Collection ReadCertificates(string text, bool skipsCutBlocks)
+    public static X509Certificate2Collection ReadCertificates(string text)
     {
         var found = new X509Certificate2Collection();
-        if (skipsCutBlocks)
-        {
-            found.ImportFromPem(text);
-            return found;
-        }
-
-        foreach (var (_, line, bytes) in Blocks(text, label => label == "CERTIFICATE"))
+        foreach (var block in Block().Matches(text).Where(block => LabelOf(block) == "CERTIFICATE"))
         {
             try
             {
-                found.Add(X509Certificate2.CreateFromPem(PemEncoding.WriteString("CERTIFICATE", bytes)));
+                found.Add(X509Certificate2.CreateFromPem(block.ValueSpan));
             }
             catch (CryptographicException e)
             {
-                throw new FormatException($"the certificate in line {line} is incomplete or corrupted. Copy it again.", e);
+                throw new FormatException(
+                    $"the certificate in line {TextFile.LineAt(text, block.Index)} is incomplete or corrupted. Copy it again.", e);
             }
         }
 
@@ -43,109 +32,58 @@ internal static partial class Pem
     }
 
     /// <summary>The certificates, one at least.</summary>
-    public static X509Certificate2Collection RequireCertificates(string text) => RequireCertificates(text, skipsCutBlocks: false);
-
-    public static X509Certificate2Collection RequireCertificates(string text, bool skipsCutBlocks) =>
-        ReadCertificates(text, skipsCutBlocks) is { Count: > 0 } found ? found : throw Missing("certificate", text);
+    public static X509Certificate2Collection RequireCertificates(string text) =>
+        ReadCertificates(text) is { Count: > 0 } found ? found : throw Missing("certificate", text);
 
     /// <summary>The one private key: <see cref="ECDsa"/> or <see cref="RSA"/>.</summary>
     public static AsymmetricAlgorithm ReadKey(string text)
     {
-        var (label, line, bytes) = Blocks(text, label => label.EndsWith("PRIVATE KEY", StringComparison.Ordinal)) switch
+        var block = Block().Matches(text).Where(block => LabelOf(block).EndsWith("PRIVATE KEY", StringComparison.Ordinal)).ToList() switch
         {
             [] => throw Missing("private key", text),
             [var one] => one,
-            [_, var second, ..] => throw new FormatException($"it has a second private key in line {second.Line}. Keep one."),
+            [_, var second, ..] =>
+                throw new FormatException($"it has a second private key in line {TextFile.LineAt(text, second.Index)}. Keep one."),
         };
-        AsymmetricAlgorithm? key = null;
-        try
+        if ((Import(ECDsa.Create(), block) ?? Import(RSA.Create(), block)) is { } key)
         {
-            key = (label == "PRIVATE KEY" ? AlgorithmOf(bytes) : label) switch
-            {
-                RsaOid or "RSA PRIVATE KEY" => RSA.Create(),
-                EcOid or "EC PRIVATE KEY" => ECDsa.Create(),
-                "ENCRYPTED PRIVATE KEY" => throw Encrypted(line),
-                var other => throw new FormatException($"the key in line {line} is of the kind {NameOf(other)}. Use an ECDSA or RSA key."),
-            };
-            key.ImportFromPem(PemEncoding.WriteString(label, bytes));
             return key;
         }
-        catch (Exception e) when (e is CryptographicException or AsnContentException)
-        {
-            key?.Dispose();
-            throw new FormatException($"the private key in line {line} is incomplete or corrupted. Copy it again.", e);
-        }
+
+        var problem = block.Value.Contains("ENCRYPTED", StringComparison.Ordinal)
+            ? "is encrypted. Remove its password with: openssl pkey -in FILE -out NEW"
+            : PemEncoding.TryFind(block.ValueSpan, out _) ? "is corrupted, or of a kind such as Ed25519. Use an ECDSA or RSA key."
+            : "is incomplete or corrupted. Copy it again.";
+        throw new FormatException($"the private key in line {TextFile.LineAt(text, block.Index)} {problem}");
     }
 
     /// <summary>A copy of the certificate with the key. Throws <see cref="ArgumentException"/> if it is the key of another one.</summary>
     public static X509Certificate2 WithKey(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
         key is RSA rsa ? certificate.CopyWithPrivateKey(rsa) : certificate.CopyWithPrivateKey((ECDsa)key);
 
-    /// <summary>Of a key in PKCS#8 (RFC 5208, 5).</summary>
-    private static string AlgorithmOf(byte[] key)
+    /// <summary>Null if the block is not a key of that algorithm.</summary>
+    private static AsymmetricAlgorithm? Import(AsymmetricAlgorithm key, Match block)
     {
-        var fields = new AsnReader(key, AsnEncodingRules.BER).ReadSequence();
-        _ = fields.ReadInteger();
-        return fields.ReadSequence().ReadObjectIdentifier();
-    }
-
-    private static string NameOf(string algorithm) => algorithm switch
-    {
-        "1.3.101.112" => "Ed25519",
-        "1.3.101.113" => "Ed448",
-        "1.2.840.113549.1.1.10" => "RSA-PSS",
-        "1.2.840.10040.4.1" => "DSA",
-        _ => algorithm.Replace(" PRIVATE KEY", "", StringComparison.Ordinal),
-    };
-
-    private static List<(string Label, int Line, byte[] Bytes)> Blocks(string text, Func<string, bool> isWanted)
-    {
-        var blocks = new List<(string, int, byte[])>();
-        foreach (Match begin in Begin().Matches(text))
+        try
         {
-            var label = begin.Groups[1].Value;
-            if (!isWanted(label) || text[text.AsSpan(0, begin.Index).LastIndexOf('\n') + 1] == '#')
-            {
-                continue;
-            }
-
-            var (line, start) = (TextFile.LineAt(text, begin.Index), begin.Index + begin.Length);
-            var end = text.IndexOf("-----", start, StringComparison.Ordinal);
-            if (end < 0 || !text.AsSpan(end).StartsWith($"-----END {label}-----", StringComparison.Ordinal))
-            {
-                throw new FormatException($"the block that starts in line {line} lacks its last line, -----END {label}-----. Copy it again.");
-            }
-
-            var body = text[start..end];
-            if (body.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
-            {
-                throw Encrypted(line);
-            }
-
-            if (NotBase64().Match(body) is { Success: true } wrong)
-            {
-                throw new FormatException($"line {TextFile.LineAt(text, start + wrong.Index)} has a character that is not base64. Copy it again.");
-            }
-
-            var bytes = new byte[body.Length];
-            blocks.Add(Convert.TryFromBase64String(body, bytes, out var length)
-                ? (label, line, bytes[..length])
-                : throw new FormatException($"the block that starts in line {line} is incomplete or corrupted. Copy it again."));
+            key.ImportFromPem(block.ValueSpan);
+            return key;
         }
-
-        return blocks;
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            key.Dispose();
+            return null;
+        }
     }
-
-    private static FormatException Encrypted(int line) => new($"the private key in line {line} is encrypted. Remove its password with: openssl pkey -in FILE -out NEW");
 
     private static FormatException Missing(string what, string text) => new($"it has no {what} in PEM" + (
-        Begin().Match(text) is { Success: true } other ? $": line {TextFile.LineAt(text, other.Index)} starts a block {other.Groups[1].Value}."
+        Block().Match(text) is { Success: true } other ? $": line {TextFile.LineAt(text, other.Index)} starts a block {LabelOf(other)}."
         : text.AsSpan().ContainsAny('\0', TextFile.Undecodable) ? ". It is binary: convert DER or PKCS#12 (.cer, .pfx) to PEM with openssl."
         : "."));
 
-    [GeneratedRegex("-----BEGIN ([A-Z0-9 ]{1,40})-----")]
-    private static partial Regex Begin();
+    private static string LabelOf(Match block) => block.Groups[1].Value;
 
-    [GeneratedRegex(@"[^A-Za-z0-9+/= \t\r\n]")]
-    private static partial Regex NotBase64();
+    /// <summary>Up to its last line, or to where that is missing. A block in a line that starts with <c>#</c> is a comment.</summary>
+    [GeneratedRegex(@"-----BEGIN (?<!^#.*)([A-Z0-9 ]{1,40})-----(?s:.*?)(?:-----END \1-----|(?=-----)|\z)", RegexOptions.Multiline)]
+    private static partial Regex Block();
 }

@@ -14,7 +14,7 @@ internal sealed class NodeAccess(SourcePlan plan)
         var (token, authorities) = plan.Connection.Credentials is { } file ? Read(file, ReadCredentials) : (plan.Connection.Secret, []);
         if (plan.Connection.Authority is { } authority)
         {
-            authorities = Read(authority, text => Pem.RequireCertificates(text, skipsCutBlocks: true));
+            authorities = Read(authority, Pem.RequireCertificates);
         }
 
         if (authorities.Count > 0 && endpoint.Scheme != Uri.UriSchemeHttps)
@@ -46,7 +46,7 @@ internal sealed class NodeAccess(SourcePlan plan)
 
     private (string? Token, X509Certificate2Collection Authorities) ReadCredentials(string text)
     {
-        using var credentials = Credentials.Parse(text, skipsCutBlocks: true);
+        using var credentials = Credentials.Parse(text);
         return (credentials.CreateToken(plan.Time.GetUtcNow()), credentials.Authorities);
     }
 }
