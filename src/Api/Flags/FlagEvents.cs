@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -50,8 +52,18 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
                 var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates);
                 told = isDue && (next is not null || told is not null) ? time.GetTimestamp() : told;
 
-                // The provider sends the tag with its evaluation, which may reach a node that lags.
-                await response.WriteAsync(isDue ? $"data: {{\"type\":\"refetchEvaluation\",\"etag\":\"{caller.Client.Session}\"}}\n\n" : ":\n\n", stop.Token).ConfigureAwait(false);
+                if (isDue)
+                {
+                    // The provider sends the tag with its evaluation, which may reach a node that lags.
+                    var json = $$"""{"type":"refetchEvaluation","etag":"{{caller.Client.Session}}"}""";
+                    await ServerEvents.WriteAsync(response, output => Encoding.UTF8.GetBytes(json, output)).ConfigureAwait(false);
+                }
+                else
+                {
+                    response.BodyWriter.Write(ServerEvents.Heartbeat);
+                }
+
+                await response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
                 if (unready.MustEndAfter(next))
                 {
                     return;

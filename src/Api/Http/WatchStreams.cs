@@ -97,9 +97,10 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
                 }
 
                 var (output, told) = (context.Response.BodyWriter, events.Current);
-                unsent += told is not null ? Write(output, told, isForBrowsers)
-                    : described?.FindStaleness(context) is { } why ? WriteStaleness(output, why, isForBrowsers)
-                    : WritePulse(output, isForBrowsers, hasEvent);
+                var why = told is null ? described?.FindStaleness(context) : null;
+                unsent += told is null && why is null ? WritePulse(output, isForBrowsers, hasEvent)
+                    : isForBrowsers ? await WriteEventAsync(context.Response, told, why).ConfigureAwait(false)
+                    : WriteLine(output, told, why);
                 hasEvent |= told is not null;
                 if (unready.MustEndAfter(told))
                 {
@@ -158,51 +159,39 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
     /// <summary>An empty line before the first ID makes some clients forget the one that they came with.</summary>
     private static long WritePulse(IBufferWriter<byte> output, bool isForBrowsers, bool hasEvent)
     {
-        var pulse = !isForBrowsers ? "\n"u8 : hasEvent ? ":\n\n"u8 : ":\n"u8;
+        var pulse = !isForBrowsers ? "\n"u8 : hasEvent ? ServerEvents.Heartbeat : ":\n"u8;
         output.Write(pulse);
         return pulse.Length;
     }
 
-    private static long WriteStaleness(IBufferWriter<byte> output, string why, bool isForBrowsers)
-    {
-        output.Write(isForBrowsers ? "event: stale\ndata: "u8 : []);
-        using (var json = new Utf8JsonWriter(output, JsonBytes.Options))
-        {
-            json.WriteStartObject();
-            json.WriteString(WatchHeaders.StaleField, why);
-            json.WriteEndObject();
-        }
+    /// <summary>An event of the initial load has no ID: a browser that reconnects during the load starts it again.</summary>
+    private static ValueTask<long> WriteEventAsync(HttpResponse response, WatchEvent? told, string? staleness) => ServerEvents.WriteAsync(
+        response, output => WriteJson(output, told, staleness), name: told is null ? "stale" : null,
+        id: told is null || told.Cursor == default ? null : told.Cursor.ToString());
 
-        output.Write(isForBrowsers ? "\n\n"u8 : "\n"u8);
-        return why.Length + 1;
+    private static long WriteLine(IBufferWriter<byte> output, WatchEvent? told, string? staleness)
+    {
+        var written = WriteJson(output, told, staleness);
+        output.Write("\n"u8);
+        return written + 1;
     }
 
-    /// <summary>Returns about how many bytes it wrote.</summary>
-    private static long Write(IBufferWriter<byte> output, WatchEvent told, bool isForBrowsers)
+    /// <summary>Writes the event, or without one why the node is stale. Returns the number of bytes.</summary>
+    private static long WriteJson(IBufferWriter<byte> output, WatchEvent? told, string? staleness)
     {
-        long written;
-        if (isForBrowsers && told.Cursor == default)
+        using var json = new Utf8JsonWriter(output, JsonBytes.Options);
+        json.WriteStartObject();
+        if (told is null)
         {
-            // Without an ID: a browser that reconnects during the load starts it again.
-            output.Write("data: "u8);
+            json.WriteString(WatchHeaders.StaleField, staleness);
         }
-        else if (isForBrowsers)
+        else
         {
-            output.Write("id: "u8);
-            output.Write(System.Text.Encoding.ASCII.GetBytes(told.Cursor.ToString()));
-            output.Write("\ndata: "u8);
-        }
-
-        using (var json = new Utf8JsonWriter(output, JsonBytes.Options))
-        {
-            json.WriteStartObject();
             JsonAnswers.Write(json, told);
-            json.WriteEndObject();
-            json.Flush();
-            written = json.BytesCommitted;
         }
 
-        output.Write(isForBrowsers ? "\n\n"u8 : "\n"u8);
-        return written;
+        json.WriteEndObject();
+        json.Flush();
+        return json.BytesCommitted;
     }
 }

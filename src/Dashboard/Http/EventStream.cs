@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
@@ -15,21 +14,12 @@ internal sealed class EventStream(HttpContext context)
 
     public Task WriteAsync(Action<Utf8JsonWriter> write) => WriteAsync(JsonText.Of(write));
 
-    /// <param name="json">Without line ends.</param>
     /// <param name="name">Null for an event that goes by no name.</param>
-    public Task WriteAsync(ReadOnlyMemory<byte> json, string? name = null)
+    public async Task WriteAsync(ReadOnlyMemory<byte> json, string? name = null)
     {
         Start();
-        var output = context.Response.BodyWriter;
-        if (name is not null)
-        {
-            output.Write(Encoding.ASCII.GetBytes($"event: {name}\n"));
-        }
-
-        output.Write("data: "u8);
-        output.Write(json.Span);
-        output.Write("\n\n"u8);
-        return output.FlushAsync(context.RequestAborted).AsTask();
+        await ServerEvents.WriteAsync(context.Response, output => output.Write(json.Span), name).ConfigureAwait(false);
+        await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
     }
 
     /// <summary>The last event, by which a browser knows that it need not connect again.</summary>
@@ -39,7 +29,7 @@ internal sealed class EventStream(HttpContext context)
     public Task BeatAsync()
     {
         Start();
-        context.Response.BodyWriter.Write(":\n\n"u8);
+        context.Response.BodyWriter.Write(ServerEvents.Heartbeat);
         return context.Response.BodyWriter.FlushAsync(context.RequestAborted).AsTask();
     }
 

@@ -104,8 +104,8 @@ public sealed class FollowTests(AgedCluster aged) : IDisposable
         using var response = await GetAsync(Target, ("Accept", "text/event-stream"));
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(Stop));
         Assert.StartsWith("data: {\"changes\"", await NextAsync(lines), StringComparison.Ordinal);
-        var id = await NextAsync(lines);
         Assert.Contains("\"loaded\":true", await NextAsync(lines), StringComparison.Ordinal);
+        var id = await NextAsync(lines);
 
         using var resumed = await GetAsync(Target, ("Last-Event-ID", id["id: ".Length..]));
         using var rest = new StreamReader(await resumed.Content.ReadAsStreamAsync(Stop));
