@@ -79,6 +79,18 @@ public sealed class OutsideTokenReaderTests : IAsyncLifetime
         Assert.Contains(expected, answer, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", "", "CredentialsNeeded")]
+    [InlineData(",'alg':'RS256'", "", "not of an issuer")]
+    [InlineData("", ",'sub':'admin'", "not of an issuer")]
+    [InlineData("", ",'kubernetes.io':{'namespace':'a','namespace':'b'}", "not of an issuer")]
+    public async Task Token_with_a_name_twice_is_not_read(string header, string claims, string expected)
+    {
+        static string Part(string json) => System.Buffers.Text.Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json.Replace('\'', '"')));
+        var token = $"{Part($"{{'alg':'none'{header}}}")}.{Part($"{{'iss':'{_issuer.Url}','sub':'web'{claims}}}")}.AA";
+        Assert.StartsWith(expected, await AskAsync(token), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Remembered_token_follows_the_rules_the_clock_and_the_keys()
     {

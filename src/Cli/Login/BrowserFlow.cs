@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Quicksilver.Api;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -93,7 +93,7 @@ internal static class BrowserFlow
             }
 
             // PKCE ties the code to this sign-in, so a provider that leaves the nonce out is accepted.
-            return TokenClaims.Read(result.IdentityToken ?? "")?.ValuesOf("nonce").Any(given => given != nonce) == true
+            return Jwt.ClaimsOf(result.IdentityToken ?? "")?.ValuesOf("nonce").Any(given => given != nonce) == true
                 ? throw new LoginException("The issuer has answered with the token of another sign-in. Run 'qs login' again.")
                 : result.TokenResponse;
         }
@@ -125,7 +125,7 @@ internal static class BrowserFlow
     }
 
     private static Parameters ParametersOf(IssuerCalls issuer, string scope) =>
-        Api.OfflineAccess.NeedsConsent(issuer.Issuer.Url, scope.Split(' ')) ? new() { { "prompt", "consent" } } : [];
+        OfflineAccess.NeedsConsent(issuer.Issuer.Url, scope.Split(' ')) ? new() { { "prompt", "consent" } } : [];
 
     private static OidcClient ClientOf(IssuerCalls issuer, string scope, string redirect) => new(new()
     {

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Duende.IdentityModel.Client;
 using Quicksilver.Api;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -122,7 +121,7 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
     public async Task<string[]> FindMissingClaimsAsync(TokenResponse tokens, CancellationToken cancellation)
     {
         if (document.UserInfoEndpoint is null || tokens.AccessToken is not [_, ..]
-            || TokenClaims.Read(tokens.IdentityToken!) is not { } has)
+            || Jwt.ClaimsOf(tokens.IdentityToken!) is not { } has)
         {
             return [];
         }

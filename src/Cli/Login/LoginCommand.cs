@@ -1,10 +1,10 @@
 using System.CommandLine;
 using Duende.IdentityModel.Client;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -202,7 +202,7 @@ internal sealed class LoginCommand(CommonOptions common)
 
     private static void Report(Invocation run, KnownCluster cluster, LoginTokens tokens, string principal)
     {
-        var claims = TokenClaims.Read(tokens.Token)!;
+        var claims = Jwt.ClaimsOf(tokens.Token)!;
         var user = LoginException.Shown(claims.ValuesOf("name").Concat(claims.ValuesOf("email")).Concat(claims.ValuesOf("sub")).FirstOrDefault());
         if (run.Json)
         {

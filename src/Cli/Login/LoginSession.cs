@@ -1,8 +1,8 @@
 using System.CommandLine;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -22,7 +22,7 @@ internal sealed class LoginSession(LoginFile file, SavedLogin first)
     public string Context => first.Context;
 
     /// <summary>As the issuer names the person; null if it does not.</summary>
-    public string? User => TokenClaims.Read(first.Tokens.Token)?.ValuesOf("name").FirstOrDefault();
+    public string? User => Jwt.ClaimsOf(first.Tokens.Token)?.ValuesOf("name").FirstOrDefault();
 
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Api;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -29,7 +29,7 @@ internal sealed record LoginTokens(string Token, string? RefreshToken, DateTimeO
     /// <summary>Null unless the token is a JSON Web Token for this client or cluster. Nodes check its signature.</summary>
     public static LoginTokens? Of(LoginIssuer issuer, string? token, string? refreshToken)
     {
-        if (TokenClaims.Read(token ?? "") is not { Expires: { } end } claims
+        if (Jwt.ClaimsOf(token ?? "") is not { Expires: { } end } claims
             || !claims.ValuesOf("aud").Intersect([issuer.ClientId, .. issuer.Audiences ?? []]).Any())
         {
             return null;

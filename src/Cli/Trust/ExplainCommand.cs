@@ -28,7 +28,7 @@ internal sealed class ExplainCommand(string token, TokenClaims claims, AccessPol
             var token = path.StartsWith("eyJ", StringComparison.Ordinal) && !File.Exists(path)
                 ? throw new FormatException("Name a file with the token: others can read a command line.")
                 : TextFile.Read(path, isStrict: false).Trim();
-            var claims = TokenClaims.Read(token) ?? throw new FormatException(
+            var claims = Jwt.ClaimsOf(token) ?? throw new FormatException(
                 $"'{path}' does not have a JSON Web Token of at most {RenewedToken.MaxLength} characters, and nothing else. "
                 + "Opaque tokens are not accepted: ask the issuer for an ID token, or for an access token for your own audience.");
             var explanation = new ExplainCommand(token, claims, (await TrustRows.ReadAsync(run)).Policy, run.Cancellation);

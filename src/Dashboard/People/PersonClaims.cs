@@ -1,6 +1,7 @@
-using System.Buffers.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Quicksilver.Dashboard;
 
@@ -19,9 +20,9 @@ internal static class PersonClaims
         try
         {
             var options = new JsonDocumentOptions { AllowDuplicateProperties = false };
-            var json = !text.Contains('{', StringComparison.Ordinal) && text.Split('.') is [_, var claims, _]
-                ? JsonNode.Parse(Base64Url.DecodeFromChars(claims), null, options)
-                : JsonNode.Parse(text, null, options);
+            var json = text.Contains('{', StringComparison.Ordinal)
+                ? JsonNode.Parse(text, null, options)
+                : JsonNode.Parse(Base64UrlEncoder.DecodeBytes(new JsonWebToken(text.Trim()).EncodedPayload), null, options);
 
             // Finds invalid escapes now.
             _ = json?.ToJsonString();

@@ -42,7 +42,7 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
     }
 
     /// <summary>For a token that no issuer of this region, and no key of a principal, has signed. Null if it names no issuer.</summary>
-    public QuicksilverException? RefusalOfUnknown(string token) => TokenClaims.Read(token) switch
+    public QuicksilverException? RefusalOfUnknown(string token) => Jwt.ClaimsOf(token) switch
     {
         { Issuer: { } url } claims when claims.Algorithm != "ES256" || url.StartsWith("https://", StringComparison.Ordinal) => Refuse(
             $"its issuer {claims.Describe("iss")} is not one of region '{ring.Region}'.{claims.AdviceOnIssuer} "
@@ -52,7 +52,7 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
 
     private async Task<Authenticated?> CheckAsync(string token, string? principal, AccessPolicy policy, bool isTls)
     {
-        var claims = TokenClaims.Read(token);
+        var claims = Jwt.ClaimsOf(token);
         var issuers = policy.Trust.Issuers.Where(named => named.Value.Url == claims?.Issuer && named.Value.IsFor(ring.Region)).ToList();
         if (claims is null || issuers.Count == 0)
         {

@@ -1,5 +1,4 @@
-using System.Buffers.Text;
-using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
 
 namespace Quicksilver.Operator;
 
@@ -24,7 +23,7 @@ internal static class IssuerPlanner
             return null;
         }
 
-        var url = JsonElement.Parse(Base64Url.DecodeFromChars(token().Split('.')[1])).GetProperty("iss").GetString();
+        var url = new JsonWebToken(token()).Issuer;
 
         // The option is always given, or a URL that was removed from the values would stay.
         var keys = $" --keys-url {(keysUrl is { Length: > 0 } ? keysUrl : IsOfEks(url) ? "none" : KeysUrl)}";

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -29,25 +28,11 @@ internal sealed class TokenClaims
 
     public DateTimeOffset? Expires => TimeOf("exp");
 
-    /// <summary>Null for any other text.</summary>
-    public static TokenClaims? Read(string token)
-    {
-        try
-        {
-            return token.Length <= RenewedToken.MaxLength && token.Split('.') is [var header, var claims, _]
-                ? new(ObjectOf(header), ObjectOf(claims))
-                : null;
-        }
-        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
-        {
-            return null;
-        }
-    }
+    /// <summary>Of the decoded parts of a token. Throws as <see cref="OfJson"/>.</summary>
+    public static TokenClaims OfParts(ReadOnlySpan<byte> header, ReadOnlySpan<byte> claims) => new(ObjectOf(header), ObjectOf(claims));
 
     /// <summary>Claims without a token. Throws <see cref="JsonException"/> or <see cref="FormatException"/> for any other text.</summary>
-    public static TokenClaims OfJson(string claims) => new(ObjectOf("{}"u8), ObjectOf(Encoding.UTF8.GetBytes(claims)));
-
-    private static JsonElement ObjectOf(string part) => ObjectOf(Base64Url.DecodeFromChars(part));
+    public static TokenClaims OfJson(string claims) => OfParts("{}"u8, Encoding.UTF8.GetBytes(claims));
 
     /// <summary>Invariant: no later access to the object throws, and no name has two values.</summary>
     private static JsonElement ObjectOf(ReadOnlySpan<byte> bytes)

@@ -2,8 +2,8 @@ using System.Net.Http.Json;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using Microsoft.IdentityModel.JsonWebTokens;
 using Quicksilver.Cli;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -43,7 +43,7 @@ public sealed class GlewlwydTests(IssuerCluster cluster) : IClassFixture<IssuerC
         await cluster.QsAsync("access trust team --issuer company --claim azp=qs");
         var qs = new LoginTerminal(cluster);
         await qs.RunAsync($"login 127.0.0.1:{cluster.Live.HttpPort("eu")} --authorities {cluster.Authorities} --browser", person: ContinueAsync);
-        var subject = TokenClaims.Read(qs.Saved.Tokens.Token)!.ValuesOf("sub").Single();
+        var subject = new JsonWebToken(qs.Saved.Tokens.Token).Subject;
         await qs.ExpireAsync();
         Assert.Contains("no token that this cluster accepts", await qs.RunAsync("access whoami", ExitCodes.Error), StringComparison.Ordinal);
 
