@@ -3,7 +3,6 @@ using Quicksilver.Hosts;
 using Quicksilver.Testing.Hosts;
 
 var rounds = new Option<int>("--rounds") { Description = "How often each fault is injected.", DefaultValueFactory = _ => 5 };
-var store = new Option<bool>("--store") { Description = "With Redis as the membership store." };
 var killSwitch = new Option<bool>("--kill-switch") { Description = "Instead: how soon applications get a write while one node is in trouble." };
 var oneNode = new Option<bool>("--one-node") { Description = "With --kill-switch: the applications have SecondNode = false." };
 var reads = new Option<bool>("--reads") { Description = "Instead: reads while one of two nodes is silent." };
@@ -11,11 +10,11 @@ var restarts = new Option<bool>("--restarts") { Description = "Instead: reads du
 var keys = new Option<int>("--keys") { Description = "With --restarts: imports so many keys into a hub of one, and reads them at random." };
 var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.")
 {
-    rounds, store, killSwitch, oneNode, reads, restarts, keys,
+    rounds, killSwitch, oneNode, reads, restarts, keys,
 };
 root.SetAction(async (parsed, stop) =>
 {
-    if (HostCluster.Missing(parsed.GetValue(store)) is { } missing)
+    if (HostCluster.Missing is { } missing)
     {
         Console.Error.WriteLine($"This needs {missing}.");
         return 1;
@@ -23,7 +22,7 @@ root.SetAction(async (parsed, stop) =>
 
     var count = parsed.GetValue(rounds);
     var nodes = parsed.GetValue(killSwitch) ? KillSwitch.Nodes : parsed.GetValue(keys) > 0 ? ["hub-0", "eu-0", "eu-1"] : null;
-    await using var cluster = await HostCluster.CreateAsync(parsed.GetValue(store), Console.Error.WriteLine, stop, nodes);
+    await using var cluster = await HostCluster.CreateAsync(Console.Error.WriteLine, stop, nodes);
     if (parsed.GetValue(killSwitch))
     {
         (await new KillSwitch(cluster, !parsed.GetValue(oneNode), stop).MeasureAsync(count))

@@ -46,11 +46,6 @@ param upgradeChannel 'patch' | 'stable' = 'patch'
 @description('An upgrade adds a machine for Quicksilver in each zone, and not one in all: a disk cannot leave its zone. Needs more quota.')
 param surgeInEachZone bool = false
 
-@description('Only for a deployment that has PostgreSQL servers: their password. Without it none is created, changed or deleted.')
-@secure()
-@minLength(16)
-param password string?
-
 resource groups 'Microsoft.Resources/resourceGroups@2024-03-01' = [for r in regions: {
   name: '${prefix}-${r.name}'
   location: r.location
@@ -75,7 +70,6 @@ module region 'modules/region.bicep' = [for (r, i) in regions: {
     upgradeChannel: upgradeChannel
     surgeInEachZone: surgeInEachZone
     maintenanceDay: spread ? maintenanceDays[i % length(maintenanceDays)] : ''
-    password: password
   }
 }]
 
@@ -129,6 +123,3 @@ module images 'modules/registry.bicep' = {
 
 output registry string = images.outputs.host
 output backup object = { url: backups.outputs.url, clientId: backups.outputs.clientId }
-
-@description('The hosts are empty without a password.')
-output postgresql array = [for (r, i) in regions: { region: r.name, host: region[i].outputs.postgresql }]

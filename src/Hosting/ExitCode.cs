@@ -1,8 +1,5 @@
-using System.Data.Common;
-using Azure;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
-using StackExchange.Redis;
 
 namespace Quicksilver.Hosting;
 
@@ -55,9 +52,6 @@ public static class ExitCode
         SiloEndedException => DeclaredDead,
         StorageException { Fault: StorageFault.InUse or StorageFault.Foreign } => ForeignData,
         StorageException => Storage,
-
-        // Of the membership store: a connection that broke is an IOException below these, and no disk. A restart waits for the store.
-        DbException or RedisException or RequestFailedException => Error,
         IOException or UnauthorizedAccessException => Storage,
         { InnerException: { } inner } => For(inner),
         _ => Error,

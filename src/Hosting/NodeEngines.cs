@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Sequencing;
@@ -16,25 +15,21 @@ namespace Quicksilver.Hosting;
 /// <summary>What works below the silo of a node: its runtime in the role of a hub member or a replica, its peers, and what the grains get of them.</summary>
 internal sealed class NodeEngines : IAsyncDisposable
 {
-    private readonly DataDirectory _directory;
     private readonly Downstreams _downstreams;
     private readonly NodeRuntime _runtime;
     private readonly Reports _reports;
     private readonly PinnedViews _pins;
     private readonly NodeRecorder _recorder;
-    private readonly NodeRegistration? _registration;
     private readonly PeerGate _gate;
     private readonly PeerTransport? _transport;
     private readonly TimeProvider _time;
 
-    /// <param name="registration">Null without a membership store.</param>
     private NodeEngines(
-        NodeSettings settings, DataDirectory directory, INodeRole role, NodePeers peers, NodeRegistration? registration, TimeProvider time,
-        ILoggerFactory loggers)
+        NodeSettings settings, DataDirectory directory, INodeRole role, NodePeers peers, TimeProvider time, ILoggerFactory loggers)
     {
-        (_transport, _time, _directory, _registration, Peers) = (settings.Transport, time, directory, registration, peers);
+        (_transport, _time, Peers) = (settings.Transport, time, peers);
         _downstreams = new(settings.ToRuntime(), role, directory.Path, time);
-        _runtime = new(settings.ToRuntime(), directory, role, _downstreams, Notice, time, loggers);
+        _runtime = new(settings.ToRuntime(), directory, role, _downstreams, time, loggers);
         _reports = new(Node, () => role.Upstream, time);
         _gate = new(Node, settings.Transport);
         Tokens = new(settings, Node, time, loggers);
@@ -64,15 +59,11 @@ internal sealed class NodeEngines : IAsyncDisposable
     /// <summary>True if the node has no data, and no upstream that could answer in its place.</summary>
     public bool CannotRead => Node.IsEmpty && _runtime.Role.Upstream is null;
 
-    private string? Notice() => _registration?.AwayFor is { } away
-        ? $"its membership store has not answered for {away.TotalSeconds:0} s. It serves and replicates without it"
-        : null;
-
     /// <summary>Takes the directory, opens the store, and lets a hub member take part in Raft.</summary>
     /// <param name="report">Is told what the node does, or waits for, as <see cref="StartingServer.Report"/>.</param>
     /// <param name="findPeer">Another hub member, if it can be called now.</param>
     public static async Task<NodeEngines> OpenAsync(
-        NodeSettings settings, NodeRegistration? registration, Func<NodeId, Peer?> findPeer, TimeProvider time, ILoggerFactory loggers,
+        NodeSettings settings, Func<NodeId, Peer?> findPeer, TimeProvider time, ILoggerFactory loggers,
         Action<string> report, CancellationToken cancellation)
     {
         report("opening its store");
@@ -96,15 +87,15 @@ internal sealed class NodeEngines : IAsyncDisposable
                     await Task.Run(() => restore.Run(cancellation), cancellation);
                 }
 
-                var locator = new HubLocator(settings, directory, registration, time);
+                var locator = new HubLocator(settings, directory, time);
                 (store, var hub) = await OpenHubAsync(settings, directory, locator, time, loggers, report, cancellation);
-                peers = new(settings, store, registration, (hub, locator), time, loggers);
+                peers = new(settings, store, (hub, locator), time, loggers);
                 role = new HubRole(settings, store, hub, locator, findPeer, time, loggers) { TroubleOf = peers.Links.TroubleOf };
             }
             else
             {
                 store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
-                peers = new(settings, store, registration, hub: null, time, loggers);
+                peers = new(settings, store, hub: null, time, loggers);
                 var relays = peers.Relays!;
                 bool IsDownstream(string gateway) => engines is not null && relays.IsDownstream(gateway, engines._downstreams.Log);
                 var neighbours = new Neighbours(() => relays.Sources, IsDownstream, new OwnerLinks(peers.Links))
@@ -114,7 +105,7 @@ internal sealed class NodeEngines : IAsyncDisposable
                 role = new ReplicaRole(settings.ToRuntime(), store, neighbours, time, loggers);
             }
 
-            engines = new(settings, directory, role, peers, registration, time, loggers);
+            engines = new(settings, directory, role, peers, time, loggers);
             peers.Roster.Load(store.Progress.Cluster);
             return engines;
         }
@@ -170,9 +161,6 @@ internal sealed class NodeEngines : IAsyncDisposable
         }
     }
 
-    /// <summary>As <see cref="DataDirectory.NextGeneration"/>.</summary>
-    public int NextGeneration(int clock) => _directory.NextGeneration(clock);
-
     public NodeJoining Joining { get; }
 
     public NodeTokens Tokens { get; }
@@ -205,18 +193,10 @@ internal sealed class NodeEngines : IAsyncDisposable
     }
 
     /// <summary>Begins to cut the log, and to look after the peers; a replica begins to pull.</summary>
-    /// <param name="grains">Of this node's silo, which may be started again.</param>
-    public void StartWork(Func<IGrainFactory> grains)
+    /// <param name="grains">Of this node's silo.</param>
+    public void StartWork(IGrainFactory grains)
     {
         (_runtime.Role as HubRole)?.Observe(grains);
-        if (_registration is { } table)
-        {
-            table.ReportTo(Node.Store.Loops);
-            _runtime.Meter.CreateObservableGauge(
-                "quicksilver.membership.reachable", () => table.AwayFor is null ? 1 : 0,
-            description: "1 if the store that Membership names answers; absent without one.");
-        }
-
         if (_transport is not null)
         {
             _runtime.Meter.CreateObservableGauge(

@@ -8,7 +8,6 @@ using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -21,6 +20,7 @@ public sealed partial class NodeHost : IAsyncDisposable
 {
     internal const string ServiceId = "quicksilver";
 
+    /// <summary>How long a stop takes at most, all of it: supervisors kill what takes longer.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
 
     private readonly NodeEngines _engines;
@@ -29,15 +29,12 @@ public sealed partial class NodeHost : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly NodeSilo _silo;
-    private readonly NodeRegistration? _registration;
     private long? _stopping;
 
-    private NodeHost(
-        NodeSettings settings, NodeEngines engines, NodeSilo silo, WebApplication app, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers)
+    private NodeHost(NodeSettings settings, NodeEngines engines, NodeSilo silo, WebApplication app, TimeProvider time, ILoggerFactory loggers)
     {
         _time = time;
         _silo = silo;
-        _registration = registration;
         Fault = Task.WhenAny(engines.Fault, silo.Fault).Unwrap();
         Settings = settings;
         _engines = engines;
@@ -95,7 +92,6 @@ public sealed partial class NodeHost : IAsyncDisposable
         NodeEngines? engines = null;
         PeerTransport? transport = null;
         StartingServer? starting = null;
-        NodeRegistration? registration = null;
         try
         {
             await PortCheck.RequireAsync([.. PortsOf(settings)], hasRun, time, loggers.CreateLogger<NodeHost>(), cancellation);
@@ -103,47 +99,30 @@ public sealed partial class NodeHost : IAsyncDisposable
             settings = settings with { Transport = transport };
             var http = new HttpPort(settings, time);
             starting = new(settings, http, time, loggers);
-            registration = settings.Membership is { } store ? NewRegistration(settings, store, time, loggers) : null;
-            registration?.Start();
-            if (!hasRun && registration is not null)
-            {
-                // A wrong password is a mistake in the settings. A store that is only unreachable stops no node, and neither does anything after the first start.
-                starting.Report("connecting to its membership store");
-                var attempt = registration.FirstAttempt;
-                await ((Task)attempt).WaitAsync(MembershipStores.AnswerLimit, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                cancellation.ThrowIfCancellationRequested();
-                if (attempt.IsCompleted && await attempt is ConfigurationException refusal)
-                {
-                    throw refusal;
-                }
-            }
-
             NodeSilo? silo = null;
-            engines = await NodeEngines.OpenAsync(settings, registration, peer => silo?.FindPeer(peer), time, loggers, starting.Report, cancellation);
+            engines = await NodeEngines.OpenAsync(settings, peer => silo?.FindPeer(peer), time, loggers, starting.Report, cancellation);
             starting.Report("opening its gateway");
-            silo = new NodeSilo(settings, engines, registration, time, loggers);
+            silo = new NodeSilo(settings, engines, time, loggers);
             var app = Build(settings, engines, silo, http, time, logging);
             try
             {
                 engines.Monitor.IsWarmingUp = WarmUp.IsDue(settings, engines);
                 starting.ReleaseGateway();
                 await silo.StartAsync(cancellation);
-                registration?.Register(silo);
                 await app.StartAsync(cancellation);
                 await starting.DisposeAsync();
                 starting = null;
-                engines.StartWork(() => silo.Services.GetRequiredService<IGrainFactory>());
+                engines.StartWork(silo.Services.GetRequiredService<IGrainFactory>());
                 if (engines.Monitor.IsWarmingUp)
                 {
                     await WarmUp.RunAsync(settings, WarmUp.Limit, time, loggers.CreateLogger<NodeHost>(), cancellation);
                     engines.Monitor.IsWarmingUp = false;
                 }
 
-                return new(settings, engines, silo, app, registration, time, loggers);
+                return new(settings, engines, silo, app, time, loggers);
             }
             catch
             {
-                await (registration?.DisposeAsync() ?? ValueTask.CompletedTask);
                 await StepAsync("services", 0.5 * StopTime, _ => DisposeAsync(silo, app), time, loggers.CreateLogger<NodeHost>());
                 throw;
             }
@@ -151,7 +130,6 @@ public sealed partial class NodeHost : IAsyncDisposable
         catch
         {
             await (starting?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await (registration?.DisposeAsync() ?? ValueTask.CompletedTask);
             if (engines is not null)
             {
                 await engines.DisposeAsync();
@@ -162,11 +140,6 @@ public sealed partial class NodeHost : IAsyncDisposable
             throw;
         }
     }
-
-    private static NodeRegistration NewRegistration(NodeSettings settings, MembershipStore store, TimeProvider time, ILoggerFactory loggers) => new(
-        stop => MembershipConnection.OpenAsync(store, NodeSilo.ClusterOf(settings), time, stop),
-        new(settings.NodeId, new(settings.Address, settings.Ports.Silo), time),
-        $"{MembershipStores.SettingOf(store)}: {MembershipStores.Describe(store)}", time, loggers.CreateLogger<NodeRegistration>());
 
     /// <summary>The web host blocks while it flushes metrics to a collector, and the silo must not wait for that.</summary>
     private static Task DisposeAsync(NodeSilo silo, WebApplication app) =>
@@ -215,9 +188,6 @@ public sealed partial class NodeHost : IAsyncDisposable
         return app;
     }
 
-    /// <summary>How long a stop takes at most, all of it: supervisors kill what takes longer.</summary>
-    internal TimeSpan StopLimit { get; set; } = StopTime;
-
     /// <summary>
     /// Stops in order: writes end first (drained, leadership handed over), then the silo leaves, then storage closes.
     /// </summary>
@@ -229,22 +199,20 @@ public sealed partial class NodeHost : IAsyncDisposable
         }
 
         _stopping = _time.GetTimestamp();
-        await StepAsync("writes", 0.4 * StopLimit, _engines.StopTakingAsync);
-        await StepAsync("membership table", 0.05 * StopLimit, stop => _registration?.LeaveAsync(stop) ?? Task.CompletedTask);
-        await StepAsync("silo", 0.3 * StopLimit, stop => Task.WhenAll(_app.StopAsync(stop), _silo.StopAsync(stop)));
+        await StepAsync("writes", 0.4 * StopTime, _engines.StopTakingAsync);
+        await StepAsync("silo", 0.3 * StopTime, stop => Task.WhenAll(_app.StopAsync(stop), _silo.StopAsync(stop)));
     }
 
     public async ValueTask DisposeAsync()
     {
         await StopAsync();
-        await StepAsync(
-            "services", 0.05 * StopLimit, _ => Task.WhenAll(DisposeAsync(_silo, _app), _registration?.DisposeAsync().AsTask() ?? Task.CompletedTask));
+        await StepAsync("services", 0.05 * StopTime, _ => DisposeAsync(_silo, _app));
 
         // What the steps before left over is for storage, and no less than their limits leave: this machine may have held them up for longer.
-        var left = StopLimit - _time.GetElapsedTime(_stopping!.Value);
-        await StepAsync("storage", left > 0.2 * StopLimit ? left : 0.2 * StopLimit, async _ => await _engines.DisposeAsync());
+        var left = StopTime - _time.GetElapsedTime(_stopping!.Value);
+        await StepAsync("storage", left > 0.2 * StopTime ? left : 0.2 * StopTime, async _ => await _engines.DisposeAsync());
         Settings.Transport?.Dispose();
-        await StepAsync("log export", 0.1 * StopLimit, _ => Task.Run(_loggers.Dispose, CancellationToken.None));
+        await StepAsync("log export", 0.1 * StopTime, _ => Task.Run(_loggers.Dispose, CancellationToken.None));
     }
 
     private Task StepAsync(string name, TimeSpan limit, Func<CancellationToken, Task> step) => StepAsync(name, limit, step, _time, _logger);

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -85,65 +84,30 @@ internal static partial class NodeSecurity
             "Quicksilver:Security:Certificate", files.Certificate, $"it is for {name}, this is node {settings.NodeId} of region {settings.Region}. Make one with qs certificates node.");
     }
 
-    /// <summary>Nodes of the own region reach the silo port; all nodes and trusted applications the gateway.</summary>
+    /// <summary>
+    /// All nodes and trusted applications reach the gateway. The silo has no other silo to talk to, and Orleans would not check the rights
+    /// of one, so it closes each such connection.
+    /// </summary>
     public static void SecureSilo(ISiloBuilder silo, NodeSettings settings, TimeProvider time)
     {
-        if (settings.Transport is not { } transport)
-        {
-            return;
-        }
-
-        string? JudgeSilo(PeerName peer) => peer.Region == settings.Region ? null : $"{peer} is not a node of region {settings.Region}";
         silo.Configure<SiloConnectionOptions>(o =>
         {
-            o.ConfigureSiloInboundConnection(connections => Secure(connections, "silo", JudgeSilo, isForClients: false));
-            o.ConfigureSiloOutboundConnection(connections => SecureOutbound(connections, transport, JudgeSilo, time));
-            o.ConfigureGatewayInboundConnection(connections => Secure(connections, "gateway", static _ => null, isForClients: true));
+            o.ConfigureSiloInboundConnection(Close);
+            o.ConfigureSiloOutboundConnection(Close);
+            if (settings.Transport is { } transport)
+            {
+                o.ConfigureGatewayInboundConnection(connections => SecureGateway(connections, transport, time));
+            }
         });
 
-        void Secure(IConnectionBuilder connections, string port, Func<PeerName, string?> judge, bool isForClients)
-        {
-            var refusals = new Refusals(connections.ApplicationServices, port, time);
-            new PlainTextGuard(from => refusals.AddPlain(from, transport), PeerStream.Closed.ToArray(), time)
-                .Guard(connections, () => connections.UsePeerServerTls(transport, judge, refusals.Add, isForClients));
-        }
+        static void Close(IConnectionBuilder connections) => connections.Use(static _ => static _ => Task.CompletedTask);
     }
 
-    private static void SecureOutbound(IConnectionBuilder connections, PeerTransport transport, Func<PeerName, string?> judge, TimeProvider time)
+    private static void SecureGateway(IConnectionBuilder connections, PeerTransport transport, TimeProvider time)
     {
-        if (!transport.AllowsPlain)
-        {
-            connections.UsePeerTls(transport, judge);
-            return;
-        }
-
-        // Asked on a connection of its own: bytes of a handshake cannot be taken back.
-        ConnectionDelegate? afterTls = null;
-        connections.Use(next => async context =>
-            await (await KnowsTlsAsync(context.RemoteEndPoint, transport, judge, time).ConfigureAwait(false) ? next : afterTls!)(context).ConfigureAwait(false));
-        connections.UsePeerTls(transport, judge);
-        connections.Use(next => afterTls = next);
-    }
-
-    private static async Task<bool> KnowsTlsAsync(EndPoint? endpoint, PeerTransport transport, Func<PeerName, string?> judge, TimeProvider time)
-    {
-        using var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, time);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(endpoint!, limit.Token).ConfigureAwait(false);
-            await (await PeerStream.ConnectAsync(socket, transport, judge, limit.Token).ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
-            return true;
-        }
-        catch (NoTlsException)
-        {
-            return false;
-        }
-        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
-        {
-            // The connection itself will say what is wrong.
-            return true;
-        }
+        var refusals = new Refusals(connections.ApplicationServices, "gateway", time);
+        new PlainTextGuard(from => refusals.AddPlain(from, transport), PeerStream.Closed.ToArray(), time)
+            .Guard(connections, () => connections.UsePeerServerTls(transport, refusals.Add));
     }
 
     /// <summary>Health can be asked without a certificate, as load balancers do; one that is shown must be of this cluster.</summary>

@@ -23,9 +23,8 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
     /// <param name="directory">Closed with this, as the role, its store and the downstreams.</param>
     /// <param name="downstreams">Null for an embedded replica.</param>
-    /// <param name="notice">What the host adds to the node's status, or null.</param>
     public NodeRuntime(
-        RuntimeSettings settings, DataDirectory directory, INodeRole role, Downstreams? downstreams, Func<string?> notice, TimeProvider time,
+        RuntimeSettings settings, DataDirectory directory, INodeRole role, Downstreams? downstreams, TimeProvider time,
         ILoggerFactory loggers)
     {
         (_directory, _downstreams, Role) = (directory, downstreams, role);
@@ -39,7 +38,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         _revocations = settings.Link.Transport is { } secured
             ? new(Store, secured, new(secured, directory.Path, () => Node.Clock.Age), loggers.CreateLogger<RevocationWatch>())
             : null;
-        Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time)
+        Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), time)
         {
             Transport = settings.Link.Transport, Revocations = _revocations, Setup = settings.Setup,
         };

@@ -62,27 +62,6 @@ public sealed class DataDirectory : IDisposable
             : throw new StorageException(StorageFault.Corrupt, $"The file '{PointerPath}' contains '{name}', which is not a database of this node.");
     }
 
-    /// <summary>
-    /// A number for this start of the node, above those of all starts before: <paramref name="clock"/>, or the next one where the clock was set back.
-    /// Durable on return. Throws <see cref="StorageException"/> (Io).
-    /// </summary>
-    public int NextGeneration(int clock)
-    {
-        var path = System.IO.Path.Combine(Path, "generation");
-        try
-        {
-            // Without a last one, or with one that cannot be read, the clock is as good as anything.
-            var last = File.Exists(path) && int.TryParse(File.ReadAllText(path), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
-            var next = Math.Max(clock, last + 1);
-            DurableFile.Replace(path, System.Text.Encoding.ASCII.GetBytes(next.ToString(CultureInfo.InvariantCulture)));
-            return next;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StorageException(StorageFault.Io, $"Cannot write the file '{path}': {e.Message}", e);
-        }
-    }
-
     private static bool IsDatabaseName(string name) => name == FirstDatabase
         || (name.StartsWith(FirstDatabase + "-", StringComparison.Ordinal)
             && int.TryParse(name.AsSpan(FirstDatabase.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 1);

@@ -27,7 +27,6 @@ public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompile
         param prefix = 'own'
         param machines = 5
         param machineSize = 'Standard_E8ds_v5'
-        param password = 'not-a-real-password'
         """)]
     public async Task Released_parameters_give_the_released_resources_and_outputs(string parameters)
     {
@@ -97,7 +96,7 @@ public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompile
         Releases.Extract(Releases.Last, released.Path);
         FileTree.Copy(Source, current.Path);
 
-        var before = await bicep.EvaluateAsync(released.Sub("infra/azure/spread.bicepparam"));
+        var before = WithoutPostgreSql(await bicep.EvaluateAsync(released.Sub("infra/azure/spread.bicepparam")));
         var after = await bicep.EvaluateAsync(current.Sub("spread.bicepparam"));
 
         Assert.Equal(Resources(before).Select(one => one.ToJsonString()), Resources(after).Select(one => one.ToJsonString()));
@@ -175,7 +174,19 @@ public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompile
     {
         using var directory = new TempDirectory();
         Releases.Extract(Releases.Last, directory.Path);
-        return await EvaluateAsync(directory.Sub("infra/azure"), parameters);
+        return WithoutPostgreSql(await EvaluateAsync(directory.Sub("infra/azure"), parameters));
+    }
+
+    /// <summary>The released template has an empty subnet and an output for PostgreSQL, which a new deployment removes.</summary>
+    private static JsonNode WithoutPostgreSql(JsonNode released)
+    {
+        foreach (var network in OfType(released, "virtualNetworks"))
+        {
+            Assert.Equal(1, network["properties"]!["subnets"]!.AsArray().RemoveAll(subnet => Text(subnet!, "name") == "postgresql"));
+        }
+
+        released["outputs"]!.AsObject().Remove("postgresql");
+        return released;
     }
 
     private async Task<JsonNode> EvaluateAsync(string source, string parameters)

@@ -53,12 +53,12 @@ public sealed class RuleLayoutTests
         new("no majority and no backup", "NoLeader HubDegraded BackupOld ElectionsFrequent ShardMoveUnfinished",
             ["hub:raft_leader=0", "hub:raft_has_leader=0", "hub:backup_age_seconds=_", "hub:raft_term=1+1", "us:shards_moving=1"]),
         new("all else",
-            "BackupOld ReplicationStopped Disconnected LagHigh DiskLow WritesStalled Corruption MembershipStoreDown CertificateExpires "
+            "BackupOld ReplicationStopped Disconnected LagHigh DiskLow WritesStalled Corruption CertificateExpires "
             + "RequestsRejected SnapshotsRepeated PagesRejected ShardCopiesMissing ShardMoveStuck ValuesUnavailable ValuesMismatched "
             + "RolloutHeld RolloutUndecided AuditLagHigh TaskFailing ClockSkew Degraded AccessExpires",
             [
                 "hub-eu:backup_age_seconds=9000", "us:replication_state=4", "us:upstream_connected=0", "us:lag_seconds=90",
-                "us:disk_free_bytes=1", "us:storage_stalls_seconds_total=0+60", "us:scrub_damaged=1", "us:membership_reachable=0",
+                "us:disk_free_bytes=1", "us:storage_stalls_seconds_total=0+60", "us:scrub_damaged=1",
                 "us:certificate_expires_seconds=1", "us:reads_refused_total=0+1", "us:replication_bootstraps_total=0+1",
                 "us:replication_refused_total=0+1", "us:shards_complete=31", "us:shards_settled=0", "us:shards_moved_bytes_total=0",
                 "us:values_unavailable_total=0+1", "us:values_mismatched_total=0+1", "hub:rollouts_held=1", "hub:audit_lag_seconds=900",

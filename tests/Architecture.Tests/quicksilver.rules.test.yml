@@ -20,7 +20,6 @@ tests:
       - { series: 'quicksilver_disk_min_free_bytes{otel_scope_node="eu-0"}', values: "536870912x61" }
       - { series: 'quicksilver_storage_stalls_seconds_total{otel_scope_node="eu-0"}', values: "0+5x61" }
       - { series: 'quicksilver_scrub_damaged{otel_scope_node="eu-0"}', values: "0x61" }
-      - { series: 'quicksilver_membership_reachable{otel_scope_node="eu-0"}', values: "1x61" }
       - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="eu-0"}', values: "1300000x61" }
       - { series: 'quicksilver_replication_bootstraps_total{otel_scope_node="eu-0"}', values: "0x20 1x40" }
       - { series: 'quicksilver_replication_refused_total{otel_scope_node="eu-0"}', values: "0x50 1 2x9" }
@@ -51,7 +50,6 @@ tests:
       - { alertname: QuicksilverDiskLow, eval_time: 1h }
       - { alertname: QuicksilverWritesStalled, eval_time: 1h }
       - { alertname: QuicksilverCorruption, eval_time: 1h }
-      - { alertname: QuicksilverMembershipStoreDown, eval_time: 1h }
       - { alertname: QuicksilverCertificateExpires, eval_time: 1h }
       - { alertname: QuicksilverRequestsRejected, eval_time: 55m }
       - { alertname: QuicksilverSnapshotsRepeated, eval_time: 1h }
@@ -95,7 +93,6 @@ tests:
       - { series: 'quicksilver_disk_min_free_bytes{otel_scope_node="us-0"}', values: "10000000000x61" }
       - { series: 'quicksilver_storage_stalls_seconds_total{otel_scope_node="eu-0"}', values: "0+7x61" }
       - { series: 'quicksilver_scrub_damaged{otel_scope_node="eu-0"}', values: "1x61" }
-      - { series: 'quicksilver_membership_reachable{otel_scope_node="eu-0"}', values: "0x61" }
       - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="eu-0"}', values: "1200000x61" }
       - { series: 'quicksilver_reads_refused_total{otel_scope_node="eu-0"}', values: "0+1x61" }
       - { series: 'quicksilver_polls_refused_total{otel_scope_node="us-0"}', values: "0+1x61" }
@@ -146,10 +143,6 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: critical, otel_scope_node: eu-0 }, exp_annotations: { summary: "eu-0 has corrupted data." } }
-      - alertname: QuicksilverMembershipStoreDown
-        eval_time: 1h
-        exp_alerts:
-          - { exp_labels: { severity: warning, otel_scope_node: eu-0 }, exp_annotations: { summary: "eu-0 does not reach its membership store. It serves, but does not learn of new nodes in its region." } }
       - alertname: QuicksilverCertificateExpires
         eval_time: 1h
         exp_alerts:

@@ -120,7 +120,6 @@ public sealed class DiagnosisTests
             (node => node with { NotReady = "why" }, "eu-0 is not ready: why."),
             (node => node with { State = "disk nearly full: why", FreeBytes = 1 }, "eu-0 takes no new data"),
             (node => node with { ClockSkew = TimeSpan.FromMinutes(-5) }, "The hub's time is 5 min behind the clock of eu-0."),
-            (node => node with { Notice = "its membership store is away" }, "eu-0: its membership store is away."),
             (node => node with { Uptime = TimeSpan.FromSeconds(12) }, "eu-0 started 12 s ago."),
             (node => node with { Cluster = new(2, 2) }, "eu-0 and hub-0 belong to different clusters."),
         })

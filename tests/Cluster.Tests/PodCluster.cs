@@ -27,7 +27,7 @@ internal sealed class PodCluster : IAsyncDisposable
     private readonly Queue<int> _free = new(Enumerable.Range(0, Places));
     private readonly List<Pod> _pods =
     [
-        .. Hubs.Select(hub => new Pod(hub, "hub", ["Role=hub", $"Hub__Members={Members}", "Membership__Directory=/membership"])),
+        .. Hubs.Select(hub => new Pod(hub, "hub", ["Role=hub", $"Hub__Members={Members}"])),
         new("eu-0", "eu", ["Role=replica", "Region=eu", $"Upstreams={string.Join(',', GatewaysOf([.. Hubs]))}"]),
     ];
 
@@ -101,10 +101,9 @@ internal sealed class PodCluster : IAsyncDisposable
             Directory.CreateDirectory(Sub("data", pod.Name));
         }
 
-        Directory.CreateDirectory(Sub("membership"));
         await File.WriteAllTextAsync(Sub("nsswitch.conf"), "hosts: files\n");
         Publish();
-        await using var chown = ChildProcess.StartFile("chown", ["--recursive", Containers.User, Sub("data"), Sub("membership"), Sub("certificates")]);
+        await using var chown = ChildProcess.StartFile("chown", ["--recursive", Containers.User, Sub("data"), Sub("certificates")]);
         Assert.Equal(0, await chown.WaitAsync(CancellationToken.None));
     }
 
@@ -144,7 +143,7 @@ internal sealed class PodCluster : IAsyncDisposable
         ];
         string[] volumes =
         [
-            $"{Sub("data", pod.Name)}:/data", $"{Sub("membership")}:/membership", $"{Sub("certificates")}:/etc/quicksilver:ro",
+            $"{Sub("data", pod.Name)}:/data", $"{Sub("certificates")}:/etc/quicksilver:ro",
             $"{Sub("hosts")}:/etc/hosts:ro", $"{Sub("nsswitch.conf")}:/etc/nsswitch.conf:ro",
         ];
         string[] command =

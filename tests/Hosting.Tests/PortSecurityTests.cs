@@ -60,7 +60,6 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
     private int PortOf(string port) => port switch
     {
         "gateway" => _node.Settings.Ports.Gateway,
-        "silo" => _node.Settings.Ports.Silo,
         "HTTP" => _node.Settings.Ports.Http,
         _ => _node.Settings.HubMembers[0].Endpoint.Port,
     };
@@ -109,7 +108,6 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
 
     [Theory]
     [InlineData("gateway", "application region member", "plain token stranger expired nameless")]
-    [InlineData("silo", "member", "plain token stranger expired nameless application region")]
     [InlineData("Raft", "member", "plain token stranger expired nameless application region")]
     [InlineData("HTTP", "token application region member", "plain stranger expired nameless")]
     public async Task Whoever_has_no_certificate_for_a_port_is_refused_with_one_line(string port, string friends, string strangers)
@@ -118,10 +116,8 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
         await Eventually.TrueAsync(() => _node.NotReady is null, "a node that is ready all the same", Stop, found: () => _node.NotReady);
     }
 
-    [Theory]
-    [InlineData("gateway")]
-    [InlineData("silo")]
-    public async Task A_caller_that_hangs_up_during_the_handshake_is_not_logged_as_refused(string port)
+    [Fact]
+    public async Task A_caller_that_hangs_up_during_the_handshake_is_not_logged_as_refused()
     {
         byte[] startOfHello = [0x16, 3, 1, 2, 0, 1];
 
@@ -129,7 +125,7 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
         for (var round = 0; round < 20; round++)
         {
             using var client = new TcpClient();
-            await client.ConnectAsync(IPAddress.Loopback, PortOf(port), Stop);
+            await client.ConnectAsync(IPAddress.Loopback, PortOf("gateway"), Stop);
             var stream = client.GetStream();
             await stream.WriteAsync(startOfHello, Stop);
             client.Client.Shutdown(SocketShutdown.Send);
@@ -141,11 +137,17 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
     }
 
     [Fact]
-    public async Task A_silo_port_in_a_region_takes_only_nodes_of_that_region()
+    public async Task The_silo_port_closes_every_connection_with_and_without_TLS()
     {
-        _authority.IssueNode("eu-1", "eu", [], CertificateAuthority.DefaultLife).Dispose();
-        await using var node = await StartAsync(Settings("eu-1", "eu", NodeRole.Replica) with { Upstreams = [_node.Settings.GatewayText] });
-        await JudgesAsync("silo", node.Settings.Ports.Silo, ["region"], ["member", "application"]);
+        await using var plain = await StartAsync(
+            Settings("eu-1", "eu", NodeRole.Replica) with { Certificate = null, Upstreams = [$"127.0.0.1:{Ports.Free()}"] });
+        foreach (var node in new[] { _node, plain })
+        {
+            // A silo would send its preamble, and a TLS server would wait for the handshake.
+            using var client = new TcpClient();
+            await client.ConnectAsync(IPAddress.Loopback, node.Settings.Ports.Silo, Stop);
+            Assert.Equal(0, await client.GetStream().ReadAsync(new byte[1], Stop).AsTask().WaitAsync(Eventually.Deadline, Stop));
+        }
     }
 
     /// <summary>What they say is nothing that a port understands, so it ends every connection: the log tells whom it has refused.</summary>
@@ -168,7 +170,6 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
                 "expired" => "the certificate is valid from",
                 "nameless" => "does not name a node or application",
                 "application" => "quicksilver://prod/checkout is not a node of",
-                "member" => "quicksilver://prod/hub/hub-3 is not a node of",
                 _ => "quicksilver://prod/eu/eu-0 is not a node of",
             };
 

@@ -1,14 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
-using Azure;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
-using Npgsql;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
-using StackExchange.Redis;
 
 namespace Quicksilver.Hosting.Tests;
 
@@ -98,9 +95,6 @@ public sealed class ProcessTests
             (new PortInUseException("x", new(IPAddress.Loopback, 5), SocketError.AccessDenied), 13),
             (new SiloEndedException("x"), 16),
             (new IOException("x"), 10),
-            (new NpgsqlException("x", new IOException("x")), 1),
-            (new RedisConnectionException(ConnectionFailureType.SocketFailure, "x", new IOException("x")), 1),
-            (new RequestFailedException(0, "x", new IOException("x")), 1),
             (new InvalidOperationException("x"), 1),
             (new MalformedDataException("x"), 1),
         })

@@ -63,16 +63,12 @@ public sealed class SettingsInputTests : IDisposable
     public void A_list_may_have_line_ends_between_its_items() => Assert.Single(Read("Hub:Members=hub-0=127.0.0.1:32000,\n").Nodes[0].HubMembers);
 
     [Fact]
-    public void Files_of_settings_secrets_and_users_are_read_however_they_were_saved()
+    public void Files_of_settings_and_users_are_read_however_they_were_saved()
     {
         Assert.All(SavedText.WriteEach(FilePath, Hub), _ => Assert.Equal("/data/Müller", SettingsReader.Read(SettingsFile.Read(FilePath).Values, null).Nodes[0].DataDirectory));
-        Assert.All(SavedText.WriteEach(FilePath, "127.0.0.1:6379,password=süß\n"), _ =>
-            Assert.Equal("127.0.0.1:6379,password=süß", Read($"Membership:RedisFile={FilePath}").Nodes[0].Membership!.Location));
         Assert.All(SavedText.WriteEach(FilePath, $"ada {DashboardUser.NewKey()}\n# Gone.\nbob\t{DashboardUser.NewKey()}\n"), _ =>
             Assert.Equal(["ada", "bob"], DashboardUser.ReadFile(FilePath).Select(user => user.Name)));
 
-        File.WriteAllText(FilePath, "127.0.0.1:6379,password=süß", Encoding.Latin1);
-        Assert.Contains("line 1 is not valid UTF-8", Assert.Throws<ConfigurationException>(() => Read($"Membership:RedisFile={FilePath}")).Message, StringComparison.Ordinal);
         File.WriteAllText(FilePath, "\nada short");
         Assert.StartsWith($"Line 2 of '{FilePath}' has a key of 5", Assert.Throws<FormatException>(() => DashboardUser.ReadFile(FilePath)).Message, StringComparison.Ordinal);
     }

@@ -18,7 +18,7 @@ public sealed class SettingsReaderTests
 
     private static readonly (string, string?)[] HubOfThree =
     [
-        ("Role", "hub"), ("NodeId", "hub-1"), ("DataDirectory", "/data/hub-1"), ("Membership:Directory", "/shared"), ("Hub:Members:0", "hub-0=127.0.0.1:32000"),
+        ("Role", "hub"), ("NodeId", "hub-1"), ("DataDirectory", "/data/hub-1"), ("Hub:Members:0", "hub-0=127.0.0.1:32000"),
         ("Hub:Members:1", "hub-1=127.0.0.1:32001"), ("Hub:Members:2", "hub-2=127.0.0.1:32002"),
     ];
 
@@ -69,7 +69,7 @@ public sealed class SettingsReaderTests
 
     [Fact]
     public void The_value_of_a_setting_that_does_not_exist_is_in_no_message() => Assert.DoesNotContain(
-        "secret", Assert.Throws<ConfigurationException>(() => Read("Production", Hub, ("Membership:Postgres", "Password=secret"))).Message, StringComparison.Ordinal);
+        "secret", Assert.Throws<ConfigurationException>(() => Read("Production", Hub, ("Database", "Password=secret"))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void A_hub_of_one_needs_name_directory_and_its_endpoint()
@@ -80,7 +80,6 @@ public sealed class SettingsReaderTests
             (node.Role, node.NodeId, node.Region, node.DataDirectory, node.Address, node.Ports));
         Assert.Equal(new IPEndPoint(IPAddress.Loopback, 32000), Assert.Single(node.HubMembers).Endpoint);
         Assert.Empty(node.Upstreams);
-        Assert.Null(node.Membership);
         Assert.InRange(node.BlockCacheBytes, 64L << 20, 8L << 30);
         Assert.InRange(node.HotRows, 20_000, 2_000_000);
         Assert.Equal((NodeSettings.DefaultBlockCacheBytes, 65_536, 10_000), (node.BlockCacheBytes, node.MaxQueuedCommands, node.MaxWaiters));
@@ -95,7 +94,6 @@ public sealed class SettingsReaderTests
             ("Hub:Members", "hub-0=127.0.0.1:32000, hub-1=127.0.0.1:32001 ,hub-2=127.0.0.1:32002,"));
         Assert.Equal(listed.HubMembers, text.HubMembers);
         Assert.Equal(["hub-0", "hub-1", "hub-2"], listed.HubMembers.Select(member => member.Node.Value));
-        Assert.Equal(MembershipStore.Directory("/shared"), listed.Membership);
     }
 
     [Fact]
@@ -121,7 +119,7 @@ public sealed class SettingsReaderTests
     public void Every_setting_is_taken()
     {
         var node = Node(
-            Replica, ("Address", "::1"), ("Ports:Gateway", "1"), ("Ports:Silo", "65535"), ("Ports:Http", "81"), ("Membership:Directory", "/shared"),
+            Replica, ("Address", "::1"), ("Ports:Gateway", "1"), ("Ports:Silo", "65535"), ("Ports:Http", "81"),
             ("Limits:BlockCacheBytes", "8388608"), ("Limits:HotRows", "0"), ("Limits:MaxQueuedCommands", "1"), ("Limits:MaxWaiters", "2"), ("Limits:MaxValueBytes", "1048576"), ("Limits:MinFreeDiskBytes", "0"), ("AllowInsecure", "false"),
             ("Replication:Relays", "2"), ("Replication:StaleSourceAfter", "00:01:00"), ("Replication:MaxLag", "00:00:05"), ("Replication:ReturnAfter", "00:00:07"), ("Replication:ServeWhenDiverged", "true"),
             ("Keyspaces", "route-*, flags"), ("Scrub:BytesPerSecond", "0"), ("Scrub:Every", "02:00:00"), ("Retention:MaxAge", "1.02:03:04"), ("Retention:MaxBytes", "1048576"), ("Retention:MaxHoldBytes", "0"), ("Retention:Period", "00:00:30"));
@@ -138,33 +136,8 @@ public sealed class SettingsReaderTests
         Assert.Equal((true, false), (node.ServeWhenDiverged, Node(Replica).ServeWhenDiverged));
         Assert.Equal((IPAddress.IPv6Loopback, new NodePorts(1, 65535, 81)), (node.Address, node.Ports));
         Assert.Equal((1L << 20, 25L << 20), (node.MaxValueBytes, Node(Replica).MaxValueBytes));
-        Assert.Equal((0L, 8L << 20, 0, 1, 2, "/shared", "[::1]:1"), (node.MinFreeDiskBytes, node.BlockCacheBytes, node.HotRows, node.MaxQueuedCommands, node.MaxWaiters, node.Membership!.Location, node.GatewayText));
+        Assert.Equal((0L, 8L << 20, 0, 1, 2, "[::1]:1"), (node.MinFreeDiskBytes, node.BlockCacheBytes, node.HotRows, node.MaxQueuedCommands, node.MaxWaiters, node.GatewayText));
     }
-
-    [Theory]
-    [InlineData("Redis", "localhost:6379,password=secret", true)]
-    [InlineData("PostgreSql", "Host=localhost;Username=q;Password=secret;Database=q", true)]
-    [InlineData("Redis", "localhost:6379,passwort=secret", false)]
-    [InlineData("Redis", "", false)]
-    [InlineData("PostgreSql", "Host=localhost;Passwort=secret", false)]
-    [InlineData("PostgreSql", "secret", false)]
-    public void A_membership_store_is_taken_or_refused_and_its_password_is_in_no_message(string kind, string text, bool isGood)
-    {
-        if (isGood)
-        {
-            var store = Node(Replica, ($"Membership:{kind}", text)).Membership!;
-            Assert.Equal((kind, text, kind), (store.Kind.ToString(), store.Location, store.ToString()));
-            return;
-        }
-
-        var e = Assert.Throws<ConfigurationException>(() => Node(Replica, ($"Membership:{kind}", text)));
-        Assert.Contains($"Quicksilver:Membership:{kind}", e.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", e.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_cluster_has_one_membership_store() => AssertRefused(
-        "Membership", Replica, ("Membership:Directory", "/shared"), ("Membership:Redis", "localhost:6379,password=secret"));
 
     [Fact]
     public void Keys_have_no_case_because_environment_variables_have_none()
@@ -258,7 +231,6 @@ public sealed class SettingsReaderTests
         AssertRefused("Hub:Members", HubOfThree, ("Hub:Members:2", "hub-0=127.0.0.1:32002"));
         AssertRefused("Hub:Members", HubOfThree, ("Hub:Members:2", "hub-2=127.0.0.1:32000"));
         AssertRefused("Hub:Members", HubOfThree, ("NodeId", "hub-9"));
-        Assert.Equal(3, Node(HubOfThree, ("Membership:Directory", null)).HubMembers.Count);
     }
 
     [Fact]

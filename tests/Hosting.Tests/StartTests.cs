@@ -74,27 +74,6 @@ public sealed class StartTests : IDisposable
         Client.RestoreCopy.RequireEmpty(_directory.Sub("data"));
     }
 
-    [Fact]
-    public async Task A_new_hub_of_one_beside_a_hub_that_runs_is_refused()
-    {
-        var table = _directory.Sub("membership");
-        await using var running = await NodeHost.StartAsync(
-            new()
-            {
-                Role = NodeRole.Hub, NodeId = NodeId.Parse("hub-0"), Region = RegionName.Parse("hub"), DataDirectory = _directory.Sub("hub-0"),
-                Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), HubMembers = [new(NodeId.Parse("hub-0"), new(IPAddress.Loopback, Ports.Free()))],
-                Membership = MembershipStore.Directory(table),
-            },
-            TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(
-            () => Directory.EnumerateFiles(table, "*.json").Any(file => File.ReadAllText(file).Contains("hub-0", StringComparison.Ordinal)), "the row of hub-0",
-            TestContext.Current.CancellationToken);
-        await EndsAsync(
-            ExitCode.Configuration, "the membership table has another node of this hub", "--Quicksilver:Role=hub", "--Quicksilver:NodeId=hub-1",
-            $"--Quicksilver:DataDirectory={_directory.Sub("hub-1")}", $"--Quicksilver:Hub:Members=hub-1=127.0.0.1:{Ports.Free()}", $"--Quicksilver:Membership:Directory={table}",
-            $"--Quicksilver:Ports:Gateway={Ports.Free()}", $"--Quicksilver:Ports:Silo={Ports.Free()}", $"--Quicksilver:Ports:Http={Ports.Free()}");
-    }
-
     private static async Task EndsAsync(int code, string message, params string[] args)
     {
         using var output = new StringWriter();

@@ -48,11 +48,9 @@ public sealed class TlsVersionTests : IDisposable
         using var member = new PeerTransport(_settings.Certificate!, TimeProvider.System, _ => { });
         await AssertOpenToClientsAsync(member, _settings.Ports.Gateway, GatewayStarting.Request.ToArray());
         await AssertOpenToClientsAsync(member, _settings.Ports.Http, "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
-        foreach (var port in new[] { _settings.Ports.Silo, _settings.HubMembers[0].Endpoint.Port })
-        {
-            Assert.Equal(SslProtocols.Tls13, await ConnectAsync(member, port, only12: null, request: null));
-            Assert.Null(await ConnectAsync(member, port, Modern, request: null));
-        }
+        var raft = _settings.HubMembers[0].Endpoint.Port;
+        Assert.Equal(SslProtocols.Tls13, await ConnectAsync(member, raft, only12: null, request: null));
+        Assert.Null(await ConnectAsync(member, raft, Modern, request: null));
 
         // The certificate of the client is checked as with TLS 1.3.
         _authority.IssueApplication("checkout", TimeSpan.FromMinutes(-1)).Dispose();

@@ -20,8 +20,8 @@ public sealed partial class InstallTests(Installation installation)
 
     private const string Raft = "DotNext.Net.Cluster";
 
-    /// <summary>What an application with a replica must not get: a web server, a silo, Raft, and the stores of memberships.</summary>
-    private static readonly string[] ServerAssemblies = ["Orleans.Runtime", "DotNext", "Npgsql", "StackExchange.Redis", "OpenTelemetry", "Microsoft.AspNetCore.Hosting"];
+    /// <summary>What an application with a replica must not get: a web server, a silo, Raft and the export of metrics.</summary>
+    private static readonly string[] ServerAssemblies = ["Orleans.Runtime", "DotNext", "OpenTelemetry", "Microsoft.AspNetCore.Hosting"];
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 

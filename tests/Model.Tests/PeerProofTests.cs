@@ -36,7 +36,6 @@ public sealed class PeerProofTests : IDisposable
         Assert.Contains("authority", ProblemOf(PeerProof.Sign(Node("eu-0", "eu", "other"), "text"), hub, "text"), StringComparison.Ordinal);
 
         // Nodes before version 0.5 check this text.
-        Assert.Null(ProblemOf(PeerProof.Of(child, hub.Name.Name, child.Name.Name), hub, "quicksilver pull\nprod\nhub-0\neu-0"));
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class SerializerTests : IDisposable
         Node, NodeRole.Replica, Region, "eu:5022", Cluster, Position, Chain, RaftRole.Candidate, new(5), 17, TimeSpan.FromTicks(123), "pulling",
         ["a:1", "b:2"], [Child, Child with { Gateway = "x" }], 3, "0.1.0", TimeSpan.FromHours(2), 12_345, 6, 7, ["hub-0", "hub-1"], [Node], new(8), ["flags"])
     {
-        Notice = "its store is away", SupportedFeatureLevel = 2, NotReady = "why", ClockSkew = TimeSpan.FromSeconds(-3),
+        SupportedFeatureLevel = 2, NotReady = "why", ClockSkew = TimeSpan.FromSeconds(-3),
         ConfiguredMembers = ["hub-0"], CannotForward = "no answer", TakesPlain = true,
     };
 
@@ -45,14 +45,14 @@ public sealed class SerializerTests : IDisposable
         CommitOutcome.Expired, CommitOutcome.FromFuture, CommitOutcome.KeyspaceNotFound, CommitOutcome.KeyspaceExists(new(8)),
         CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.UploadAgain,
         CommitOutcome.Guarded("no") with { StatedReasons = ErrorReasons.Overridable | ErrorReasons.DeletesGuard },
-        new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"], Proof) { Newest = Position.History, IsBackedUp = true, AcceptsStubs = true, RestoreProof = Proof },
+        new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"]) { Newest = Position.History, IsBackedUp = true, AcceptsStubs = true, RestoreProof = Proof },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain) { Roster = "nodes" },
         new SourceDescription(Node, Cluster, Position, new(4), TimeSpan.FromSeconds(3), [Node]), new SourceDescription(Node, Cluster, Position, new(4), null, []),
         new NextPageRequest(5, 6, new(7), 8, TimeSpan.FromSeconds(3), TimeSpan.FromMilliseconds(4)),
         new LogPage(PageStatus.SourceDamaged, Cluster, Position, new(4), new(99), TimeSpan.MaxValue, new(10), new(20), Bytes),
         new LogPage(PageStatus.Ok, default, default, default, default, default, new(1), new(1), default),
         new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7) { IsSourcePaused = true },
-        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History, WithKeptRows = true, AcceptsStubs = true, Resumes = 5 },
+        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7)) { Newest = Position.History, WithKeptRows = true, AcceptsStubs = true, Resumes = 5 },
         Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes) { LacksValues = true, IsFenced = true, IsDurable = true, UnusedFor = TimeSpan.FromSeconds(6) },
         new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8) { Skip = 3, AcceptsCompressed = true, Last = SnapshotSection.Records },
         new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes) { ReadsAhead = true, Share = 0.5 },
@@ -82,7 +82,7 @@ public sealed class SerializerTests : IDisposable
         new HubChangeAnswer(HubAnswerStatus.UnderWay, "problem"),
         new HubProgress(Cluster, Position, Chain, new(3), new(88), new(99), 1, new(7), new(55), [new(NodeId.Parse("hub-1"), "127.0.0.1:1")], new(66), [new(NodeId.Parse("hub-3"), "127.0.0.1:3")]) { AppliedTerm = new(7) },
         new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
-        new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
+        new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History), new PeerAnswer(Cluster, Position.History, "problem"),
         new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true) { Absence = "has joined" },
         new RevokedNode("eu-0", "key", "Run"),
         Status with
@@ -159,7 +159,7 @@ public sealed class SerializerTests : IDisposable
         new Expiry(new(8), new(5), new(3), "a"), new ValueId(1, 2), new ValueReference(new(1, 2), 3, 4, Chain), Staleness.Paused,
         new NodeHealth(Context, null) { Staleness = Staleness.CutOff },
         new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null) { Staleness = Staleness.Paused },
-        new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
+        new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, [Below]),
     ];
 
     private static ReaderSummary Readers => new([new(Keyspace.Name, [Application])], TimeSpan.FromSeconds(5), true);

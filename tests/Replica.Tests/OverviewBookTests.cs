@@ -31,7 +31,7 @@ public sealed class OverviewBookTests
         return book;
     }
 
-    private static RegionReport Report(params RegionOverview[] regions) => new(default, default, Cluster, null, regions);
+    private static RegionReport Report(params RegionOverview[] regions) => new(default, default, Cluster, regions);
 
     private static RegionOverview Region(string name, TimeSpan age = default) => new(
         RegionName.Parse(name), HealthLevel.Ok, "in sync", null, 1, 0, new(7), 0, TimeSpan.Zero, 10, [$"{name}-0:30000"], [], age);

@@ -28,8 +28,8 @@ public sealed class RestoreTests : IDisposable
 
     private HistoryFence Fence => _hub.Store.Fence;
 
-    private LogSource Source(bool admits = true) =>
-        new(NodeId.Parse("hub-0"), _hub.Store, new HubLogClock(_hub.Store, () => true, _time), new(), _time, isAdmitted: (_, _) => admits);
+    private LogSource Source() =>
+        new(NodeId.Parse("hub-0"), _hub.Store, new HubLogClock(_hub.Store, () => true, _time), new(), _time);
 
     private OpenPullRequest Request(HistoryId history, string gateway = "eu:1") =>
         new(Child, RegionName.Parse("eu"), gateway, Cluster, _hub.Store.Progress.Position with { History = history }, _hub.Store.Progress.Chain);
@@ -98,23 +98,20 @@ public sealed class RestoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("eu:1", true, true)]
-    [InlineData("eu:1", false, false)]
-    [InlineData("", true, false)]
-    public async Task The_position_of_an_admitted_node_is_believed_and_that_of_an_application_is_not(string gateway, bool isAdmitted, bool isBelieved)
+    [InlineData("eu:1", true)]
+    [InlineData("", false)]
+    public async Task The_position_of_a_node_is_believed_and_that_of_an_application_is_not(string gateway, bool isBelieved)
     {
-        using var source = Source(isAdmitted);
+        using var source = Source();
         await source.OpenAsync(Request(New, gateway) with { Newest = gateway.Length == 0 ? New : default }, Stop);
         Assert.Equal(isBelieved, Fence.IsReplaced);
     }
 
-    [Theory]
-    [InlineData(true, SnapshotStatus.Unavailable)]
-    [InlineData(false, SnapshotStatus.Refused)]
-    public async Task A_child_that_knows_of_a_restore_gets_no_snapshot_from_before_it(bool isAdmitted, SnapshotStatus status)
+    [Fact]
+    public async Task A_child_that_knows_of_a_restore_gets_no_snapshot_from_before_it()
     {
-        using var source = new SnapshotSource(NodeId.Parse("hub-0"), _hub.Store, null, new(), _time, (_, _) => isAdmitted);
-        Assert.Equal(status, (await source.OpenAsync(new(Child, RegionName.Parse("eu"), Cluster) { Newest = New }, Stop)).Status);
+        using var source = new SnapshotSource(NodeId.Parse("hub-0"), _hub.Store, null, new(), _time);
+        Assert.Equal(SnapshotStatus.Unavailable, (await source.OpenAsync(new(Child, RegionName.Parse("eu"), Cluster) { Newest = New }, Stop)).Status);
         Assert.False(Fence.IsReplaced);
     }
 

@@ -17,11 +17,10 @@ public static class Azurite
     /// <summary>The key of its only account.</summary>
     public static string Key { get; } = Convert.ToBase64String(Encoding.ASCII.GetBytes("not-a-secret"));
 
-    /// <summary>Installs it where it is not there yet, and returns the command line of one of its services.</summary>
-    /// <param name="service"><c>table</c> or <c>blob</c>.</param>
-    public static async Task<string[]> InstallAsync(string service, int port, string directory, CancellationToken stop)
+    /// <summary>Installs it where it is not there yet, and returns the command line of its service for blobs.</summary>
+    public static async Task<string[]> InstallAsync(int port, string directory, CancellationToken stop)
     {
-        var program = Path.Combine(s_directory, "node_modules", ".bin", $"azurite-{service}");
+        var program = Path.Combine(s_directory, "node_modules", ".bin", "azurite-blob");
         if (!File.Exists(program))
         {
             await using var install = ChildProcess.StartFile("npm", ["install", "--no-audit", "--no-fund", "--prefix", s_directory, Package]);
@@ -31,6 +30,6 @@ public static class Azurite
             }
         }
 
-        return ["env", $"AZURITE_ACCOUNTS={Account}:{Key}", program, $"--{service}Host", "127.0.0.1", $"--{service}Port", $"{port}", "--location", directory, "--silent", "--skipApiVersionCheck", "--disableTelemetry"];
+        return ["env", $"AZURITE_ACCOUNTS={Account}:{Key}", program, "--blobHost", "127.0.0.1", "--blobPort", $"{port}", "--location", directory, "--silent", "--skipApiVersionCheck", "--disableTelemetry"];
     }
 }

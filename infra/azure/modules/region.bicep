@@ -15,8 +15,6 @@ param upgradeChannel string
 param surgeInEachZone bool
 @description('The day of the week on which AKS replaces machines. If it is empty, the windows of the cluster stay as they are.')
 param maintenanceDay string
-@secure()
-param password string?
 
 resource network 'Microsoft.Network/virtualNetworks@2024-05-01' = {
   name: name
@@ -26,14 +24,6 @@ resource network 'Microsoft.Network/virtualNetworks@2024-05-01' = {
     subnets: [
       { name: 'nodes', properties: { addressPrefix: cidrSubnet(cidr, 20, 0) } }
       { name: 'gateways', properties: { addressPrefix: cidrSubnet(cidr, 24, 16) } }
-      {
-        // Also without a server: Azure cannot remove the subnet of one that exists.
-        name: 'postgresql'
-        properties: {
-          addressPrefix: cidrSubnet(cidr, 24, 17)
-          delegations: [{ name: 'postgresql', properties: { serviceName: 'Microsoft.DBforPostgreSQL/flexibleServers' } }]
-        }
-      }
       {
         // Pods have addresses of the network, so nodes of other regions can reach a hub member directly.
         name: 'pods'
@@ -47,7 +37,6 @@ resource network 'Microsoft.Network/virtualNetworks@2024-05-01' = {
 
   resource nodes 'subnets' existing = { name: 'nodes' }
   resource pods 'subnets' existing = { name: 'pods' }
-  resource servers 'subnets' existing = { name: 'postgresql' }
 }
 
 resource identity 'Microsoft.ManagedIdentity/userAssignedIdentities@2023-01-31' = {
@@ -127,12 +116,6 @@ resource windows 'Microsoft.ContainerService/managedClusters/maintenanceConfigur
   }
 ]
 
-module store 'postgresql.bicep' = if (password != null) {
-  name: 'postgresql'
-  params: { name: name, location: location, networkId: network.id, subnetId: network::servers.id, password: password! }
-}
-
 output network networkType = { name: network.name, id: network.id }
-output postgresql string = store.?outputs.host ?? ''
 output kubelet string = cluster.properties.identityProfile.kubeletidentity.objectId
 output issuer string = cluster.properties.oidcIssuerProfile.issuerURL

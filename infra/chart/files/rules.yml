@@ -81,11 +81,6 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.otel_scope_node }} has corrupted data." }
-      - alert: QuicksilverMembershipStoreDown
-        expr: quicksilver_membership_reachable == 0
-        for: 2m
-        labels: { severity: warning }
-        annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but does not learn of new nodes in its region." }
       - alert: QuicksilverCertificateExpires
         # Programs renew a certificate before the last quarter of its lifetime.
         expr: >-

@@ -35,7 +35,6 @@ spec:
   ports:
     - { name: gateway, port: 30000, appProtocol: tcp }
     - { name: http, port: 8080, appProtocol: https }
-    - { name: silo, port: 11111, appProtocol: tcp }
     {{- if $isHub }}
     - { name: raft, port: 32000, appProtocol: tcp }
     {{- end }}
@@ -128,7 +127,6 @@ spec:
             {{- with .node.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: gateway, containerPort: 30000 }
-            - { name: silo, containerPort: 11111 }
             - { name: http, containerPort: 8080 }
             {{- if $isHub }}
             - { name: raft, containerPort: 32000 }

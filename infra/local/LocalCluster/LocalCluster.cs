@@ -103,18 +103,6 @@ public sealed class LocalCluster
         }
     }
 
-    /// <summary>Gives all nodes a membership store from their next start on. Nodes before version 0.3 need one.</summary>
-    public void AddMembershipStore()
-    {
-        Directory.CreateDirectory(Membership);
-        foreach (var node in Layout.Nodes)
-        {
-            WriteConfiguration(node);
-        }
-    }
-
-    private string Membership => Path.Combine(Data, "membership");
-
     private string ConfigurationOf(string node) => Path.Combine(Data, "config", $"{node}.json");
 
     private void WriteConfiguration(ClusterNode node, string plain = "refuse")
@@ -130,11 +118,6 @@ public sealed class LocalCluster
                 ["Gateway"] = ClusterLayout.Port(node.Gateway), ["Silo"] = ClusterLayout.SiloPort(node), ["Http"] = ClusterLayout.Port(node.Http),
             },
         };
-        if (Directory.Exists(Membership))
-        {
-            settings["Membership"] = new Dictionary<string, string> { ["Directory"] = Path.Combine(Membership, node.Region) };
-        }
-
         if (ClusterLayout.Address(node.Gateway) is var address and not ClusterLayout.Loopback)
         {
             settings["Address"] = address;

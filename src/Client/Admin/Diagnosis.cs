@@ -356,11 +356,6 @@ internal static class Diagnosis
                 "replication-is-paused-or-pinned", $"qs replication source --auto --node {node.Node}");
         }
 
-        if (node.Notice is { } notice)
-        {
-            yield return Say(ProblemKind.MembershipStore, 2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
-        }
-
         if (node.CertificateEnd is { } end)
         {
             yield return Say(
@@ -417,7 +412,7 @@ internal static class Diagnosis
                 ProblemKind.OtherCluster, 0,
                 node.Node != foreigner.Node
                     ? $"{node.Node} and {foreigner.Node} belong to different clusters."
-                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways and the Upstreams of replicas, and give each cluster of version 0.1 its own membership store.",
+                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways and the Upstreams of replicas.",
                 "quicksilverdisconnected");
         }
     }

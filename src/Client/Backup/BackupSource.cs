@@ -6,8 +6,7 @@ namespace Quicksilver.Client;
 
 /// <summary>The node that a backup is taken from, and the name under which one run asks it.</summary>
 /// <param name="Text">Which node it is, for people.</param>
-/// <param name="ProveAs">That it may be asked under a name; asked for each time, because a certificate may be replaced during a long run.</param>
-internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text, Func<NodeId, PeerProof?> ProveAs)
+internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text)
 {
     /// <summary>In the refusal of a node that relays one backup at a time. Its error code is that of any other outage.</summary>
     public const string Busy = "is busy with another backup";
@@ -33,11 +32,9 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
     {
         var node = session.Hello.Node;
         return new(
-            session.Grains.GetGrain<ISnapshotSourceGrain>(node.Value), session.Grains.GetGrain<ILogSourceGrain>(node.Value), name, $"{node} ({session.Gateway})",
-            session.Prove) { Node = node, Gateway = session.Gateway, Lost = session.Lost };
+            session.Grains.GetGrain<ISnapshotSourceGrain>(node.Value), session.Grains.GetGrain<ILogSourceGrain>(node.Value), name,
+            $"{node} ({session.Gateway})") { Node = node, Gateway = session.Gateway, Lost = session.Lost };
     }
-
-    public PeerProof? Prove() => ProveAs(Name);
 
     public Task<SourceDescription> DescribeAsync(TimeProvider time, CancellationToken cancellation) =>
         AskAsync(Changes.Describe(), time, cancellation);

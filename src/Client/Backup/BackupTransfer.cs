@@ -202,7 +202,7 @@ internal sealed class BackupTransfer(BackupSource first, SourceDescription chose
     private Task<OpenPullAnswer> OpenAsync(BackupPosition from, CancellationToken cancellation) =>
         AskAsync(_source.Changes.Open(RequestAt(from)), cancellation);
 
-    private OpenPullRequest RequestAt(BackupPosition at) => new(_source.Name, StateCopy.Region, "", at.Cluster, at.Position, at.Chain) { Proof = _source.Prove() };
+    private OpenPullRequest RequestAt(BackupPosition at) => new(_source.Name, StateCopy.Region, "", at.Cluster, at.Position, at.Chain);
 
     /// <summary>Returns the revision of the node.</summary>
     private Revision RequireOpen(OpenPullAnswer opened, BackupPosition end) => opened.Status switch

@@ -37,7 +37,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
 
     /// <param name="resumes">A session of before; 0 for a new one.</param>
     public static Task<OpenSnapshotAnswer> OpenAsync(BackupSource node, long resumes, TimeProvider time, CancellationToken cancellation) =>
-        node.AskAsync(node.State.Open(new(node.Name, Region, default) { Proof = node.Prove(), Resumes = resumes }), time, cancellation);
+        node.AskAsync(node.State.Open(new(node.Name, Region, default) { Resumes = resumes }), time, cancellation);
 
     /// <param name="flush">
     /// Is awaited after each block. It gets the part of the state that is written, or null from an older node, and where the next block starts.

@@ -48,9 +48,6 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
 
     internal bool HasAnywhere(string grainType) => GrainTypes?.Invoke().ContainsKey(grainType) == true;
 
-    /// <summary>For the node behind it: that this process may pull from it under a name.</summary>
-    internal PeerProof? Prove(NodeId child) => Transport is { } transport ? PeerProof.Of(transport.Current, Hello.Node, child) : null;
-
     /// <inheritdoc/>
     public override string ToString() => Gateway;
 }

@@ -33,12 +33,9 @@ internal static class OrleansTls
             await RunAsync(context, secured, next).ConfigureAwait(false);
         });
 
-    /// <summary>For connections that are taken.</summary>
-    /// <param name="judge">As of <see cref="PeerTransport.ForServer"/>.</param>
+    /// <summary>For connections that a gateway takes, from all nodes and trusted applications.</summary>
     /// <param name="refused">Told whose connection is ended, and why.</param>
-    /// <param name="isForClients">See <see cref="Tls.OpenToClients"/>.</param>
-    public static void UsePeerServerTls(
-        this IConnectionBuilder connections, PeerTransport transport, Func<PeerName, string?> judge, Action<EndPoint?, string> refused, bool isForClients) =>
+    public static void UsePeerServerTls(this IConnectionBuilder connections, PeerTransport transport, Action<EndPoint?, string> refused) =>
         connections.Use(next => async context =>
         {
             string? refusal = null;
@@ -46,12 +43,12 @@ internal static class OrleansTls
             var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
             try
             {
-                var options = transport.ForServer(judge, why => refusal = why, ToPeerConnection(context));
+                var options = transport.ForServer(static _ => null, why => refusal = why, ToPeerConnection(context));
                 var isAdmitted = options.RemoteCertificateValidationCallback!;
                 options.RemoteCertificateValidationCallback = (sender, shown, chain, errors) => isAdmitted(sender, shown, chain, errors)
-                    || (isForClients && shown is X509Certificate2 certificate
+                    || (shown is X509Certificate2 certificate
                         && transport.Current.IsOnlyRevoked(certificate, chain?.ChainPolicy.ExtraStore ?? [], transport.Time.GetUtcNow()));
-                await secured.AuthenticateAsServerAsync(isForClients ? options.OpenToClients() : options, limit.Token).ConfigureAwait(false);
+                await secured.AuthenticateAsServerAsync(options.OpenToClients(), limit.Token).ConfigureAwait(false);
 
                 // Invariant: a refused caller never reaches Orleans. A revoked one completes the handshake only to hear why.
                 if (refusal is not null)

@@ -153,9 +153,7 @@ public sealed record NodeStatus(
     [property: Id(22)] Revision Oldest,
     [property: Id(23)] string[]? Keyspaces = null)
 {
-    /// <summary>What an operator should know although the node serves as it should; null for nothing, and from older nodes.</summary>
-    [Id(24)]
-    public string? Notice { get; init; }
+    // ID 24 is retired.
 
     /// <summary>Highest feature level that a hub node's build can apply; 0 from builds that know only the first, and from other nodes.</summary>
     [Id(25)]

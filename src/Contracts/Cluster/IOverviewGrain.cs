@@ -130,14 +130,13 @@ public sealed record Overview(
 /// <param name="From">The node whose link it comes over.</param>
 /// <param name="To">The node at the other end of that link.</param>
 /// <param name="Cluster">Whose data the region has; none while it has none.</param>
-/// <param name="Proof">That it comes from that node; null without certificates.</param>
 /// <param name="Regions">Its own first, then those below it.</param>
+/// <remarks>ID 3 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.RegionReport")]
 public sealed record RegionReport(
     [property: Id(0)] NodeId From,
     [property: Id(1)] NodeId To,
     [property: Id(2)] ClusterUuid Cluster,
-    [property: Id(3)] PeerProof? Proof,
     [property: Id(4)] RegionOverview[] Regions);
 
 /// <summary>Answer to a report.</summary>

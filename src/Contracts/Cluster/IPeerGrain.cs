@@ -7,14 +7,13 @@ namespace Quicksilver.Contracts;
 /// <param name="To">The node that the caller means to reach.</param>
 /// <param name="Cluster">Of the caller's data; none if it has no data yet.</param>
 /// <param name="History">Of the caller's data.</param>
-/// <param name="Proof">That the caller has the certificate of <paramref name="From"/>; null without TLS.</param>
+/// <remarks>ID 4 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.PeerRequest")]
 internal sealed record PeerRequest(
     [property: Id(0)] NodeId From,
     [property: Id(1)] NodeId To,
     [property: Id(2)] ClusterUuid Cluster,
-    [property: Id(3)] HistoryId History,
-    [property: Id(4)] PeerProof? Proof);
+    [property: Id(3)] HistoryId History);
 
 /// <param name="Cluster">Of the data of the node that answers.</param>
 /// <param name="History">Of the data of the node that answers.</param>

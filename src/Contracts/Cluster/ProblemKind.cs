@@ -33,7 +33,8 @@ internal enum ProblemKind : byte
     NoData = 26,
     Lagging = 27,
     NotReady = 28,
-    MembershipStore = 29,
+
+    // 29 is retired.
     CertificateExpires = 30,
     TaskFailing = 31,
     DiskFull = 32,

@@ -41,7 +41,6 @@ internal sealed record ProblemWords(string Label, string Title)
             ProblemKind.NoData => new("no data yet", $"Node {node} has no data yet"),
             ProblemKind.Lagging => new("lagging", $"Node {node} lags behind"),
             ProblemKind.NotReady => new("not ready", $"Node {node} is not ready"),
-            ProblemKind.MembershipStore => new("membership store", $"Node {node} cannot reach its membership store"),
             ProblemKind.CertificateExpires => new("certificate expires", $"The certificate of node {node} is expiring"),
             ProblemKind.TaskFailing => new("task fails", $"A background task of node {node} fails"),
             ProblemKind.DiskFull => new("disk full", $"The disk of node {node} is full"),

@@ -5,52 +5,40 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Grains;
 
-/// <summary>
-/// Finds the nodes of this hub or region by name: this node, and its peers however they are reached.
-/// </summary>
-public sealed class NodeDirectory(IClusterMembershipService membership)
+/// <summary>Finds the nodes of this hub or region by name: this node, and its peers.</summary>
+public sealed class NodeDirectory
 {
-    /// <summary>This node, and the grains of its silo.</summary>
-    internal (NodeId Node, IGrainFactory Grains) Own { get; init; }
+    private readonly NodeId _own;
+    private readonly IClusterMembershipService _membership;
+    private readonly IGrainFactory _grains;
 
-    /// <summary>The peers behind gateways.</summary>
-    internal IPeerLinks? Links { get; init; }
+    /// <param name="grains">Of this node's silo.</param>
+    internal NodeDirectory(NodeId own, IClusterMembershipService membership, IGrainFactory grains, IPeerLinks links) =>
+        (_own, _membership, _grains, Links) = (own, membership, grains, links);
 
-    /// <summary>The peers that are silos of this node's Orleans cluster.</summary>
-    internal IPeerLinks? Silos { get; init; }
+    internal IPeerLinks Links { get; }
+
+    /// <summary>This node's silo; null while it starts or stops.</summary>
+    private SiloAddress? Silo =>
+        _membership.CurrentSnapshot.Members.Values.FirstOrDefault(member => member.Status == SiloStatus.Active)?.SiloAddress;
 
     /// <summary>All nodes that should answer, this one included, by name.</summary>
-    internal IReadOnlyList<NodeId> Expected() => [.. Active().Select(silo => silo.Node).Union(Links?.Expected ?? []).OrderBy(node => node.Value, StringComparer.Ordinal)];
+    internal IReadOnlyList<NodeId> Expected() =>
+        [.. Links.Expected.Union(Silo is null ? [] : [_own]).OrderBy(node => node.Value, StringComparer.Ordinal)];
 
     /// <summary>A node that can be called without waiting for a connection, or null.</summary>
-    internal Peer? Current(NodeId node, INodeServiceClient services)
-    {
-        if (node != Own.Node)
-        {
-            return Links?.Current(node) ?? Silos?.Current(node);
-        }
-
-        return Find(node) is { } silo ? new(node, services.On(silo), Own.Grains) : null;
-    }
+    internal Peer? Current(NodeId node, INodeServiceClient services) =>
+        node != _own ? Links.Current(node) : Silo is { } silo ? new(node, services.On(silo), _grains) : null;
 
     /// <summary>As <see cref="Current"/>, but waits for one attempt to connect.</summary>
     internal async Task<Peer?> ConnectAsync(NodeId node, INodeServiceClient services) =>
-        Current(node, services) ?? (Links is null ? null : await Links.ConnectAsync(node));
-
-    /// <summary>The silo of a node. One that has just restarted may be listed twice; the newer one counts.</summary>
-    public SiloAddress? Find(NodeId node) => Active().Where(silo => silo.Node == node).Select(silo => silo.Address).LastOrDefault();
-
-    /// <summary>All active silos, by name and age.</summary>
-    public IReadOnlyList<(NodeId Node, SiloAddress Address)> Active() =>
-    [
-        .. from member in membership.CurrentSnapshot.Members.Values
-           where member.Status == SiloStatus.Active && NodeId.TryParse(member.Name, out _)
-           orderby member.Name, member.SiloAddress.Generation
-           select (NodeId.Parse(member.Name), member.SiloAddress),
-    ];
+        Current(node, services) ?? await Links.ConnectAsync(node);
 }
 
-/// <summary>Places a grain on the node whose name is the grain's key, or follows its last slash. See <see cref="NodeForwarding"/> for nodes that are not silos of this cluster.</summary>
+/// <summary>
+/// For a grain of the node whose name is the grain's key, or follows its last slash. It is activated where the call arrives, and
+/// <see cref="NodeForwarding"/> passes the calls for another node on.
+/// </summary>
 [GenerateSerializer, Alias("qs.NodePlacement")]
 public sealed class NodePlacement : PlacementStrategy;
 
@@ -65,17 +53,9 @@ public sealed class NodePlacementDirector(NodeDirectory nodes) : IPlacementDirec
     {
         var key = target.GrainIdentity.Key.ToString()!;
         var name = key[(key.LastIndexOf('/') + 1)..];
-        if (NodeId.TryParse(name, out var node))
+        if (NodeId.TryParse(name, out var node) && nodes.Expected().Contains(node))
         {
-            if (nodes.Links?.Current(node) is null && nodes.Find(node) is { } silo && context.GetCompatibleSilos(target).Contains(silo))
-            {
-                return Task.FromResult(silo);
-            }
-
-            if (nodes.Links?.Expected.Contains(node) == true)
-            {
-                return Task.FromResult(context.LocalSilo);
-            }
+            return Task.FromResult(context.LocalSilo);
         }
 
         throw new QuicksilverException(

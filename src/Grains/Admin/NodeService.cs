@@ -11,7 +11,7 @@ namespace Quicksilver.Grains;
 
 /// <summary>
 /// One per silo, addressed by silo and so without the grain directory: how the nodes of one hub or region talk to each other, first of
-/// all a follower to the leader. Peers call it through the gateway once <see cref="PeerGate"/> has admitted them; nodes of version 0.1 over the silo port.
+/// all a follower to the leader. Peers call it through the gateway once <see cref="PeerGate"/> has admitted them.
 /// </summary>
 [Alias("qs.INodeService")]
 public interface INodeService : IGrainService
@@ -79,9 +79,6 @@ public interface INodeService : IGrainService
 /// <summary>What only hub nodes have: the way into the order, and who votes on it.</summary>
 public sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membership)
 {
-    /// <summary>Has no effect: members find each other without a membership table.</summary>
-    public bool IsShared { get; init; }
-
     /// <summary>Term of a Raft entry; null where the member does not know it any more, or this is no member.</summary>
     public Func<LogIndex, Term?> TermOf { get; init; } = static _ => null;
 

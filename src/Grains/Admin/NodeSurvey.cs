@@ -25,7 +25,7 @@ public sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services,
     [
         .. from name in silent
            let node = NodeId.Parse(name)
-           let step = nodes.Links?.StartingStepOf(node)
+           let step = nodes.Links.StartingStepOf(node)
            where step is not null
            select new StartingNode(node, step),
     ];

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.Placement;
 using Orleans.Runtime;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -12,12 +13,10 @@ namespace Quicksilver.Grains;
 /// node by name does this work: the others pass their calls on to it. What it knows is lost with its node; the next one has it again after a few seconds,
 /// because it asks all below to report.
 /// </summary>
-[Reentrant, GrainType(IOverviewGrain.Type)]
-#pragma warning disable CS9113 // The released constructor has the manifests.
+[PreferLocalPlacement, Reentrant, GrainType(IOverviewGrain.Type)]
 public sealed class OverviewGrain(
-    NodeContext node, INodeMonitor monitor, IReports reports, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, IClusterManifestProvider manifests, TimeProvider time)
+    NodeContext node, INodeMonitor monitor, IReports reports, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
     : Grain, IOverviewGrain, IDisposable
-#pragma warning restore CS9113
 {
     /// <summary>How long another node may take to send a report.</summary>
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
@@ -105,7 +104,7 @@ public sealed class OverviewGrain(
         }
 
         var own = node.Store.Progress.Cluster;
-        if (report.Regions is [not null, ..] && nodes.Expected().Contains(report.To) && (report.Cluster.IsNone || own.IsNone || report.Cluster == own) && reports.IsAdmitted(report))
+        if (report.Regions is [not null, ..] && nodes.Expected().Contains(report.To) && (report.Cluster.IsNone || own.IsNone || report.Cluster == own))
         {
             Book.OnReport(report);
         }
@@ -137,9 +136,9 @@ public sealed class OverviewGrain(
     private Peer? FindEarlier(out bool isCertain)
     {
         isCertain = true;
-        foreach (var other in nodes.Links?.Expected.Where(other => string.CompareOrdinal(other.Value, node.Node.Value) < 0) ?? [])
+        foreach (var other in nodes.Links.Expected.Where(other => string.CompareOrdinal(other.Value, node.Node.Value) < 0))
         {
-            if (nodes.Links!.Current(other) is { } peer)
+            if (nodes.Links.Current(other) is { } peer)
             {
                 return peer;
             }
@@ -201,7 +200,7 @@ public sealed class OverviewGrain(
     {
         foreach (var other in nodes.Expected())
         {
-            if (nodes.Current(other, services) is not { SendsReports: true } peer)
+            if (nodes.Current(other, services) is not { } peer)
             {
                 continue;
             }

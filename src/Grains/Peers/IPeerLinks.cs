@@ -5,11 +5,7 @@ namespace Quicksilver.Grains;
 /// <summary>Another node of this hub or region that can be called now.</summary>
 /// <param name="Grains">Leads to the grains that are placed on that node.</param>
 /// <param name="Lost">Cancelled when the link is lost. Calls in flight hang until their timeout unless they are bound to it.</param>
-internal sealed record Peer(NodeId Node, INodeService Service, IGrainFactory Grains, CancellationToken Lost = default)
-{
-    /// <summary>False if its build does not have <see cref="INodeService.SendReport"/>.</summary>
-    public bool SendsReports { get; init; } = true;
-}
+internal sealed record Peer(NodeId Node, INodeService Service, IGrainFactory Grains, CancellationToken Lost = default);
 
 /// <summary>The links of a node to the other nodes of its hub or region. A link is opened when it is first used. Safe for concurrent use.</summary>
 internal interface IPeerLinks

@@ -79,9 +79,6 @@ internal static class LogSettings
         AddDefault("Polly", LogLevel.Error, endsAtStop: true);
         AddDefault("Microsoft.Extensions.Hosting", LogLevel.Warning, endsAtStop: true);
 
-        // Fails again and again while the membership store is away, which its guard says once, and says what ends the node, as the last line does.
-        AddDefault("Orleans.Runtime.MembershipService.MembershipTableManager", LogLevel.Critical);
-
         // Logs the path of each request, and so keys: only for an operator who names it.
         AddDefault("Microsoft.AspNetCore", LogLevel.Warning, yieldsToDefault: false);
         if (!Telemetry.NeedsRequestTraces)

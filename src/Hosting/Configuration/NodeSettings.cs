@@ -9,7 +9,7 @@ namespace Quicksilver.Hosting;
 
 /// <summary>Ports of a node. All are bound to <see cref="NodeSettings.BindAddress"/>.</summary>
 /// <param name="Gateway">Where clients and links of other regions connect. Default 30000.</param>
-/// <param name="Silo">Where the silos of the same cluster connect. Default 11111.</param>
+/// <param name="Silo">Orleans binds it, and nothing connects to it. Default 11111.</param>
 /// <param name="Http">Health and metrics. Default 8080.</param>
 public sealed record NodePorts(
     int Gateway = KnownSettings.DefaultGatewayPort, int Silo = KnownSettings.DefaultSiloPort, int Http = KnownSettings.DefaultHttpPort);
@@ -65,7 +65,7 @@ public sealed record NodeSettings
 
     internal IReadOnlyList<string> CurrentUpstreams => LearnedUpstreams?.Invoke() ?? Upstreams;
 
-    /// <summary>Only chooses the <see cref="SetupAdvice"/>. The chart is known by its paths, so that older charts are too.</summary>
+    /// <summary>Only chooses the <see cref="SetupAdvice"/>. The chart is known by its paths.</summary>
     internal string? Setup => this switch
     {
         { KnownHub: not null, Role: NodeRole.Hub } or { LearnedUpstreams: not null } => SetupAdvice.Joined,
@@ -102,14 +102,8 @@ public sealed record NodeSettings
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];
 
-    /// <summary>Has no effect: the Raft log is in the database.</summary>
-    public RaftLogKind RaftLog { get; init; }
-
     /// <summary>Replica only: gateways to pull from and to send writes to, in order of preference.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];
-
-    /// <summary>A membership table that the nodes share; null for none. It is needed only beside nodes of version 0.1.</summary>
-    public MembershipStore? Membership { get; init; }
 
     /// <summary>Replica: when a source is left for another.</summary>
     public SourceOptions Sources { get; init; } = new();

@@ -3,7 +3,6 @@ using System.Net;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 
@@ -168,13 +167,9 @@ public static class SettingsReader
             HubMembers = role == NodeRole.Hub
                 ? Members(section, node, known)
                 : NotAllowed<HubMember>(section, KnownSettings.HubMembers, "only hub nodes have members. Remove it."),
-            RaftLog = role == NodeRole.Hub
-                ? RaftLog(section)
-                : NotAllowed<RaftLogKind>(section, KnownSettings.RaftLog, "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
             Upstreams = role == NodeRole.Replica
                 ? learned?.Invoke() ?? UpstreamOrder.Of(Upstreams(section), region, isSpread)
                 : NotAllowed<string>(section, KnownSettings.Upstreams, "a hub node has no upstreams. Remove it."),
-            Membership = Membership(section),
             Keyspaces = role == NodeRole.Replica
                 ? Patterns(section, KnownSettings.Keyspaces) ?? Subscription.All
                 : NotAllowed<Subscription>(section, KnownSettings.Keyspaces, "a hub node replicates all keyspaces. Remove it.")
@@ -385,59 +380,6 @@ public static class SettingsReader
         return upstreams;
     }
 
-    private static MembershipStore? Membership(IConfigurationSection section)
-    {
-        var given = KnownSettings.Membership.Where(one => section.Text(one) is not null)
-            .Select(one => ConfigurationPath.GetSectionKey(one.Key)).ToList();
-        if (given.Count == 0)
-        {
-            return null;
-        }
-
-        if (given.Count > 1)
-        {
-            throw new ConfigurationException($"{SectionName}:Membership", string.Join(", ", given), "only one membership table can be used. Remove the others.");
-        }
-
-        // What may have a password in it is not repeated.
-        var setting = $"{SectionName}:Membership:{given[0]}";
-        var value = section[$"Membership:{given[0]}"]!;
-        var isFile = given[0].EndsWith("File", StringComparison.Ordinal);
-        var store = new MembershipStore(Enum.Parse<MembershipKind>(isFile ? given[0][..^4] : given[0]), isFile ? SecretIn(setting, value) : value);
-        if (string.IsNullOrWhiteSpace(store.Location))
-        {
-            throw new ConfigurationException(setting, value, $"the {(isFile ? "file" : "value")} is empty. Set the location of the table, or remove the setting.");
-        }
-
-        MembershipStores.Check(store);
-        if (!section.Read(KnownSettings.AllowInsecure) && MembershipStores.WhyOpen(store) is { } problem)
-        {
-            throw new ConfigurationException(setting, null, problem);
-        }
-
-        return store;
-    }
-
-    /// <summary>What a file has that a secret is kept in, without the line end that editors put there.</summary>
-    private static string SecretIn(string setting, string path)
-    {
-        const int MaxBytes = 64 << 10;
-        try
-        {
-            return new FileInfo(path) is { Length: > MaxBytes }
-                ? throw new ConfigurationException(setting, path, "the file is longer than 64 KiB. Write nothing but the connection string into it.")
-                : TextFile.Read(path, isStrict: true, open: ServiceUser.OpenRead).Trim();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
-        {
-            throw new ConfigurationException(
-                setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.")
-            {
-                Cause = e,
-            };
-        }
-    }
-
     /// <summary>Null if there are none.</summary>
     private static Subscription? Patterns(IConfigurationSection section, Setting setting)
     {
@@ -481,14 +423,6 @@ public static class SettingsReader
 
     private static T[] NotAllowed<T>(IConfigurationSection section, Setting setting, string fix) =>
         section.List(setting) is { Count: > 0 } list ? throw new ConfigurationException(setting.Name, string.Join(", ", list), fix) : [];
-
-    private static RaftLogKind RaftLog(IConfigurationSection section) => section.Text(KnownSettings.RaftLog)?.ToUpperInvariant() switch
-    {
-        null or "DATABASE" => RaftLogKind.Database,
-        "FILES" => RaftLogKind.Files,
-        _ => throw new ConfigurationException(
-            KnownSettings.RaftLog.Name, section.Text(KnownSettings.RaftLog), "use 'database' or 'files', or remove the setting."),
-    };
 
     private static NodePorts Distinct(NodePorts ports) =>
         ports.Gateway != ports.Silo && ports.Gateway != ports.Http && ports.Silo != ports.Http

@@ -27,7 +27,7 @@ internal sealed class ExternalCallerFilter(GatewayCallers callers, IServiceProvi
         // "hosted-..." is this cluster's own co-hosted client.
         if (context.SourceId is not { } source || !source.IsClient() || source.Key.AsSpan().StartsWith("hosted-"u8))
         {
-            return GossipFilter.InvokeAsync(context);
+            return context.Invoke();
         }
 
         var (caller, type) = (callers.Find(source), context.InterfaceMethod.DeclaringType!);

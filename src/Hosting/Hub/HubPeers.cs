@@ -180,7 +180,9 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         try
         {
             var answer = await CallAsync(
-                session => JoinAsync(session.Grains.GetGrain<IHubGrain>(0)).WaitAsync(CallTimeout, time, cancellation), _turn++, only: null, cancellation);
+                session => session.Grains.GetGrain<IHubGrain>(0).JoinAs(settings.NodeId, EntryApplier.SupportedFeatureLevel)
+                    .WaitAsync(CallTimeout, time, cancellation),
+                _turn++, only: null, cancellation);
             Step?.Explain(_joinProblem = answer.Problem);
             if (answer.Problem is { } problem)
             {
@@ -191,19 +193,6 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         {
             // It is asked again.
             Complain(e.Message);
-        }
-    }
-
-    private async Task<HubChangeAnswer> JoinAsync(IHubGrain hub)
-    {
-        try
-        {
-            return await hub.JoinAs(settings.NodeId, EntryApplier.SupportedFeatureLevel);
-        }
-        catch (Exception e) when (e is not (TimeoutException or OutOfMemoryException))
-        {
-            // A node of the first version does not know that question.
-            return await hub.Join(settings.NodeId);
         }
     }
 

@@ -164,8 +164,8 @@ internal sealed class HubRole : INodeRole
     }
 
     /// <summary>Lets rollouts see what readers report.</summary>
-    public void Observe(Func<IGrainFactory> grains) =>
-        _hub.Rollouts.Observe = cancellation => RolloutEvidence.LookAsync(grains(), _hub.Clock, cancellation);
+    public void Observe(IGrainFactory grains) =>
+        _hub.Rollouts.Observe = cancellation => RolloutEvidence.LookAsync(grains, _hub.Clock, cancellation);
 
     private List<StagedKeyspace> Held() => FindStaged(state => state.Phase == RolloutPhase.Held);
 

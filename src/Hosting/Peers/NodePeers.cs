@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Grains;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 
@@ -19,21 +18,18 @@ internal sealed class NodePeers : IAsyncDisposable
     private readonly HubLocator? _locator;
     private readonly RosterExchange _exchange;
     private readonly BackgroundLoop _loop;
-    private readonly BackgroundLoop? _restoreCheck;
 
-    /// <param name="table">Null without a membership store.</param>
     /// <param name="hub">Null in a region.</param>
     public NodePeers(
-        NodeSettings settings, NodeStore store, NodeRegistration? table, (IHubMembership Members, HubLocator Locator)? hub, TimeProvider time, ILoggerFactory loggers)
+        NodeSettings settings, NodeStore store, (IHubMembership Members, HubLocator Locator)? hub, TimeProvider time, ILoggerFactory loggers)
     {
         (_store, _locator) = (store, hub?.Locator);
         _loop = new(LoopKind.Peers, Period, time);
-        _restoreCheck = hub is null || table is null ? null : new(LoopKind.RestoreCheck, Period, time);
         Roster = new(store.Path, settings.ToRosterEntry())
         {
             Logger = loggers.CreateLogger<NodeRoster>(),
         };
-        Directory = new(settings, store, Roster, table, hub);
+        Directory = new(settings, store, Roster, hub);
         Links = new(settings, store, Directory, time, loggers);
         _exchange = new(Roster, store, time);
         Relays = hub is null ? new(settings, store, Directory, Links, _exchange, time) : null;
@@ -58,8 +54,6 @@ internal sealed class NodePeers : IAsyncDisposable
             afterStep();
         });
         _loop.Wake();
-        _restoreCheck?.Start(_store.Loops, stop => _locator!.CheckTableAsync(_store, stop));
-        _restoreCheck?.Wake();
     }
 
     private void Step(LinkSession? upstream, CancellationToken stop)
@@ -89,7 +83,6 @@ internal sealed class NodePeers : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _loop.DisposeAsync();
-        await (_restoreCheck?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Task.WhenAll(_exchange.Idle, Relays?.Idle ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Links.DisposeAsync();
     }

@@ -46,9 +46,6 @@ internal sealed class PeerDialer(
     /// <summary>True if the peer has answered the probe of the latest attempt.</summary>
     public bool HasAnswered => _hasAnswered;
 
-    /// <inheritdoc cref="PeerDirectory.MayBeDialled"/>
-    public bool NeedsLink => directory.MayBeDialled(node);
-
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
     {
@@ -70,7 +67,7 @@ internal sealed class PeerDialer(
     /// <summary>What is at the peer's gateway. Tries its last known address, and then the one that it names now.</summary>
     private async Task<Probe> LocateAsync(CancellationToken stop)
     {
-        var known = NeedsLink ? directory.GatewayOf(node) : null;
+        var known = directory.GatewayOf(node);
         var probe = known is null ? new(ProbeResult.Refused, null, "its gateway is not known") : await ProbeAsync(known, stop);
         if (probe.Result == ProbeResult.Quicksilver)
         {
@@ -106,7 +103,7 @@ internal sealed class PeerDialer(
     private async Task<Peer> IntroduceAsync(LinkSession session, CancellationToken stop)
     {
         var own = store.Progress;
-        var request = new PeerRequest(settings.NodeId, node, own.Cluster, own.Position.History, session.Prove(settings.NodeId));
+        var request = new PeerRequest(settings.NodeId, node, own.Cluster, own.Position.History);
         var answer = await session.Grains.GetGrain<IPeerGrain>(0).Open(request).AsTask().WaitOrAbandonAsync(session, _options.ResponseTimeout, time, stop);
         if (answer.Problem is { } problem)
         {

@@ -1,6 +1,5 @@
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
@@ -9,50 +8,28 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Which other nodes belong to this hub or region, and where they are. For a hub that is its Raft membership; for a region the roster and the membership table.
+/// Which other nodes belong to this hub or region, and where they are. For a hub that is its Raft membership; for a region the roster.
 /// Safe for concurrent use.
 /// </summary>
-/// <param name="table">Null without a membership store.</param>
 /// <param name="hub">Null in a region.</param>
-internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, NodeRoster roster, NodeRegistration? table, (IHubMembership Members, HubLocator Locator)? hub)
+internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, NodeRoster roster, (IHubMembership Members, HubLocator Locator)? hub)
 {
-    private readonly uint _upstreams = RowLabel.HashOf(settings.Upstreams);
-
     /// <summary>The other nodes that should be running, by name.</summary>
     public IReadOnlyList<NodeId> Expected =>
     [
         .. (hub is var (members, _)
             ? members.Agreed.Members.Select(member => member.Node).Where(node => node != settings.NodeId)
-            : Known.Select(entry => entry.Node).Union(Listed.Where(node => node.Label is not null).Select(node => node.Node)))
+            : Known.Select(entry => entry.Node))
         .OrderBy(node => node.Value, StringComparer.Ordinal),
     ];
 
-    /// <summary>The other nodes of the region, running or not: those of the roster, and those that the membership table lists.</summary>
-    public IEnumerable<KnownPeer> Neighbours => Listed.Select(node => new KnownPeer(node.Node, node.Gateway, IsListed: true))
-        .Concat(Known.Select(entry => new KnownPeer(entry.Node, entry.LocalGateway)))
-        .DistinctBy(other => other.Node);
+    /// <summary>The other nodes of the region, running or not.</summary>
+    public IEnumerable<KnownPeer> Neighbours => Known.Select(entry => new KnownPeer(entry.Node, entry.LocalGateway));
 
     private IEnumerable<RosterEntry> Known => roster.Entries.Where(entry => entry.IsExpected && entry.Region == settings.Region && entry.Node != settings.NodeId);
 
-    /// <summary>The running nodes of the table, without those of other clusters that share it.</summary>
-    private IEnumerable<TableNode> Listed => table?.View?.Running.Where(node => node.Node != settings.NodeId && IsOfThisCluster(node.Label)) ?? [];
-
-    private bool IsOfThisCluster(RowLabel? label) =>
-        label is null || (store.Progress.Cluster is { IsNone: false } own && !label.Cluster.IsNone ? label.Cluster == own : label.Upstreams == _upstreams);
-
-    /// <inheritdoc cref="OlderNodes.MayBeDialled"/>
-    public bool MayBeDialled(NodeId node) => OlderNodes.MayBeDialled(table, node);
-
     /// <summary>The last known gateway of a peer, or null.</summary>
-    public string? GatewayOf(NodeId node)
-    {
-        // Members from before a restore have the same names as the present ones, so the rows of a hub say nothing.
-        var listed = hub is null ? Listed.FirstOrDefault(row => row.Node == node && row.Label is not null) : null;
-        var known = roster.Entries.FirstOrDefault(entry => entry.Node == node)?.LocalGateway;
-
-        // While the store is away, only the roster learns of a new address.
-        return table?.AwayFor is null ? listed?.Gateway ?? known : known ?? listed?.Gateway;
-    }
+    public string? GatewayOf(NodeId node) => roster.Entries.FirstOrDefault(entry => entry.Node == node)?.LocalGateway;
 
     private HubMember? FindMember(NodeId node) =>
         hub?.Members.Locate(hub.Value.Members.Agreed.Members).FirstOrDefault(member => member.Node == node);

@@ -126,7 +126,7 @@ internal sealed partial class PeerLink : GatewayPolicy, IAsyncDisposable
         var ended = _attempt;
         _attempt = new(isFirst: false);
         ended.Ended.TrySetResult();
-        if (!_isReported && !stop.IsCancellationRequested && _dialer.NeedsLink && Now - _downSince > ReportAfter)
+        if (!_isReported && !stop.IsCancellationRequested && Now - _downSince > ReportAfter)
         {
             LogUnreachable(_dialer.Node, Diagnosis.InShort(_link.Trouble));
             _isReported = true;

@@ -10,7 +10,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Gives <see cref="RelayTopology"/> and <see cref="FirstCopyTurn"/> what the roster, the membership table and the links tell of the other
+/// Gives <see cref="RelayTopology"/> and <see cref="FirstCopyTurn"/> what the roster and the links tell of the other
 /// nodes of this region. Safe for concurrent use.
 /// </summary>
 internal sealed class RegionRelays(
@@ -61,10 +61,10 @@ internal sealed class RegionRelays(
         List<NodeId> linked = [];
         var isEmpty = store.Progress.Cluster.IsNone;
 
-        // A node without data cannot check what it gets, so it waits for the status. A listed node may be too old to tell one.
+        // A node without data cannot check what it gets, so it waits for the status.
         var known = directory.Neighbours.Select(other => other with
         {
-            CanServe = HeardOf(other.Node) is { } heard ? CanServe(heard.Status) : !isEmpty || other.IsListed,
+            CanServe = HeardOf(other.Node) is { } heard ? CanServe(heard.Status) : !isEmpty,
         });
         var owners = store.Shards.Recent.Table.Current.Nodes.ToHashSet();
         return (RelayTopology.Of(settings.NodeId, known, IsLinked, settings.CurrentUpstreams, settings.Relays, isEmpty, owners), linked);

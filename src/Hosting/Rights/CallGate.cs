@@ -16,7 +16,7 @@ internal sealed class CallGate(NodeContext node, CertificateRights rights, Right
         .AddSingleton<ReportRules>().AddSingleton<ClusterRules>().AddSingleton<RelayRules>()
         .AddSingleton<RelayTable>().AddSingleton<RelayedBackups>();
 
-    /// <param name="connection">Null if it has ended, or is that of a node of version 0.1.</param>
+    /// <param name="connection">Null if it has ended.</param>
     public Task InvokeAsync(IIncomingGrainCallContext context, GatewayCaller? connection)
     {
         var row = table.Find(context.InterfaceMethod) ?? throw CertificateRights.Denied("No right permits this call");

@@ -15,25 +15,31 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
     /// <summary>Throws <see cref="SetupException"/> if the node would not run with the new programs in that folder.</summary>
     public static async Task<InstalledNode> ReadAsync(SystemdService service, ArchiveFolder archive, string folder)
     {
-        bool IsInside(string? path) => path?.StartsWith($"{folder}/", StringComparison.Ordinal) == true;
-
         // Another program, such as dotnet, may start the node.
-        var command = (await Systemctl.ReadCommandAsync(service.Unit)).SkipWhile(word => !IsInside(word)).ToArray();
+        var command = (await Systemctl.ReadCommandAsync(service.Unit)).SkipWhile(word => !IsInside(word, folder)).ToArray();
         if (command is not [var program, .. var arguments] || !archive.Contains(Path.GetRelativePath(folder, program)))
         {
-            throw Refusal($"does not run the program in {folder}. In {SystemdHost.UnitFile}, set {SystemdService.ProgramOfUnit}, "
+            throw Refusal(service, $"does not run the program in {folder}. In {SystemdHost.UnitFile}, set {SystemdService.ProgramOfUnit}, "
                 + "and run 'systemctl daemon-reload'.");
         }
 
+        var files = await Systemctl.FindSettingsFilesAsync(service.Unit);
+        return Of(service, folder, arguments, await Systemctl.ReadListAsync(service.Unit, "Environment"), files);
+    }
+
+    /// <summary>Throws <see cref="SetupException"/> if this build would not start with the settings of a unit.</summary>
+    /// <param name="environment">The unit's <c>Environment</c>, as <c>NAME=VALUE</c>.</param>
+    /// <param name="files">Those of its <c>EnvironmentFile</c>.</param>
+    public static InstalledNode Of(SystemdService service, string folder, string[] arguments, string[] environment, string[] files)
+    {
         try
         {
-            var files = await Systemctl.FindSettingsFilesAsync(service.Unit);
-            var lines = (await Systemctl.ReadListAsync(service.Unit, "Environment")).Concat(files.SelectMany(File.ReadLines));
+            var lines = environment.Concat(files.SelectMany(File.ReadLines));
             var (configuration, _) = QuicksilverProcess.Configuration(arguments, SystemdService.ParseSettings(lines));
             var values = configuration.GetSection(SettingsReader.SectionName).AsEnumerable().Select(setting => setting.Value);
-            if (values.Concat(arguments).Concat(files).FirstOrDefault(IsInside) is { } inside)
+            if (values.Concat(arguments).Concat(files).FirstOrDefault(path => IsInside(path, folder)) is { } inside)
             {
-                throw Refusal($"uses {inside}, but {folder} is replaced as a whole. Move it, and give the node its new path.");
+                throw Refusal(service, $"uses {inside}, but {folder} is replaced as a whole. Move it, and give the node its new path.");
             }
 
             var settings = SettingsReader.Read(configuration, "Production").Nodes[0];
@@ -44,11 +50,13 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
         }
         catch (Exception e) when (e is ConfigurationException or CertificateException)
         {
-            throw Refusal($"would not start with the settings of its unit and of {service.SettingsFile}. {e.Message}");
+            throw Refusal(service, $"would not start with the settings of its unit and of {service.SettingsFile}. {e.Message}");
         }
-
-        SetupException Refusal(string reason) => new(
-            $"Nothing was installed, because {service.Unit} {reason}\n"
-            + $"To install without this node, first run 'systemctl disable --now {service.Unit}'.");
     }
+
+    private static bool IsInside(string? path, string folder) => path?.StartsWith($"{folder}/", StringComparison.Ordinal) == true;
+
+    private static SetupException Refusal(SystemdService service, string reason) => new(
+        $"Nothing was installed, because {service.Unit} {reason}\n"
+        + $"To install without this node, first run 'systemctl disable --now {service.Unit}'.");
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -8,34 +7,31 @@ using Orleans.Configuration;
 using Orleans.GrainDirectory;
 using Orleans.Runtime;
 using Orleans.Runtime.Hosting;
-using Orleans.Runtime.Placement;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// The Orleans silo of a node, with its gateway. It is an Orleans cluster of its own (<see cref="SiloTable"/>), in a host of its own, so that it can be replaced
-/// while the engines and the HTTP port go on. See docs/internals/design/orleans.md.
+/// The Orleans silo of a node, with its gateway. It is an Orleans cluster of its own (<see cref="SiloTable"/>).
+/// See docs/internals/design/orleans.md.
 /// </summary>
-internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
+internal sealed class NodeSilo : IAsyncDisposable
 {
     private readonly NodeSettings _settings;
     private readonly NodeEngines _engines;
-    private readonly NodeRegistration? _registration;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
     private readonly SiloFault _fault = new();
     private volatile Running? _running;
 
-    private sealed record Running(IHost Host, SiloAddress Address, DateTime Started, NodeDirectory Nodes, INodeServiceClient Services);
+    private sealed record Running(IHost Host, NodeDirectory Nodes, INodeServiceClient Services);
 
-    public NodeSilo(NodeSettings settings, NodeEngines engines, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers)
+    public NodeSilo(NodeSettings settings, NodeEngines engines, TimeProvider time, ILoggerFactory loggers)
     {
-        (_settings, _engines, _registration, _time, _loggers) = (settings, engines, registration, time, loggers);
+        (_settings, _engines, _time, _loggers) = (settings, engines, time, loggers);
     }
 
     /// <summary>What answers the SDK, for the grains and for the HTTP port.</summary>
@@ -49,17 +45,14 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
 
     public IServiceProvider Services => _running!.Host.Services;
 
-    /// <summary>The cluster id is the region: silos of two regions can never take each other for their own.</summary>
-    public static ClusterOptions ClusterOf(NodeSettings settings) => new() { ServiceId = NodeHost.ServiceId, ClusterId = settings.Region.Value };
-
     /// <summary>Starts the silo; the gateway is open on return. If it throws, this must still be disposed.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
         OrleansInternals.Check();
-        var details = new SiloDetails(_settings, _engines.NextGeneration(SiloAddress.AllocateNewGeneration()));
+        var details = new SiloDetails(_settings);
         var host = Build(details);
         var services = host.Services.GetRequiredService<INodeServiceClient>();
-        _running = new(host, details.SiloAddress, _time.GetUtcNow().UtcDateTime, host.Services.GetRequiredService<NodeDirectory>(), services);
+        _running = new(host, host.Services.GetRequiredService<NodeDirectory>(), services);
         _engines.Peers.Links.Open(services.On(details.SiloAddress).GetGrainId().Type);
 
         // A silo that ends by itself while it starts does not say so to its host, which would wait for minutes.
@@ -81,7 +74,7 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         builder.Services.AddSingleton(_time);
         builder.Services.AddSingleton<IFatalErrorHandler>(_fault);
         builder.Services.AddSingleton<ILocalSiloDetails>(details);
-        builder.Services.AddSingleton<IMembershipTable>(new SiloTable(details.SiloAddress, () => _registration?.View));
+        builder.Services.AddSingleton<IMembershipTable>(new SiloTable());
         builder.Services.AddSingleton(Answers);
         builder.Services.AddSingleton(Answers.Commits);
         builder.Services.AddSingleton(Answers.Calls);
@@ -98,18 +91,13 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
 
     private void Configure(ISiloBuilder silo)
     {
-        var (settings, cluster) = (_settings, ClusterOf(_settings));
+        var (settings, cluster) = (_settings, new ClusterOptions { ServiceId = NodeHost.ServiceId, ClusterId = _settings.Region.Value });
         silo.Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = (cluster.ServiceId, cluster.ClusterId));
         silo.Configure<SiloOptions>(o => o.SiloName = settings.NodeId.Value);
         silo.ConfigureEndpoints(settings.Address, settings.Ports.Silo, settings.Ports.Gateway, listenOnAnyHostAddress: false);
         silo.Configure<EndpointOptions>(o => (o.SiloListeningEndpoint, o.GatewayListeningEndpoint) =
             (new(settings.Listening, settings.Ports.Silo), new(settings.Listening, settings.Ports.Gateway)));
-        silo.Configure<ClusterMembershipOptions>(o =>
-        {
-            // What this silo thinks of the membership is nobody else's business: its table is not the one in the store.
-            (o.LivenessEnabled, o.UseLivenessGossip) = (false, false);
-            o.TableRefreshTimeout = _registration is null ? o.TableRefreshTimeout : NodeRegistration.Period;
-        });
+        silo.Configure<ClusterMembershipOptions>(o => (o.LivenessEnabled, o.UseLivenessGossip) = (false, false));
         silo.Configure<SiloMessagingOptions>(o =>
         {
             // Grain services have one of their own, of 30 s, as all that silos ask each other.
@@ -124,14 +112,10 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
 
         // By default it has room for a million grains of other silos, which every garbage collection would look through.
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = 1_000);
-        silo.Services.AddSingleton(provider => new NodeDirectory(provider.GetRequiredService<IClusterMembershipService>())
-        {
-            Own = (settings.NodeId, provider.GetRequiredService<IGrainFactory>()),
-            Links = _engines.Peers.Links,
-            Silos = ActivatorUtilities.CreateInstance<SiloPeers>(provider),
-        });
+        silo.Services.AddSingleton(provider => new NodeDirectory(
+            settings.NodeId, provider.GetRequiredService<IClusterMembershipService>(), provider.GetRequiredService<IGrainFactory>(),
+            _engines.Peers.Links));
         silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
-        silo.Services.AddSingleton<IPlacementStrategyResolver, LocalOverviewPlacement>();
         silo.AddGrainService<NodeService>();
         silo.Services.AddSingleton<INodeServiceClient, NodeServiceClient>();
         silo.Services.AddSingleton<NodeSurvey>();
@@ -144,28 +128,6 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
             connections.Use(next => context => frames.HandleAsync(context, next));
         }));
     }
-
-    /// <inheritdoc/>
-    public MembershipEntry? NewRow()
-    {
-        var own = _engines.Node.Store.Progress;
-        if (_running is not { } silo || (own.Cluster.IsNone && _settings.Role == NodeRole.Hub))
-        {
-            return null;
-        }
-
-        // Not every provider can change the label of a row. So a replica without data has one of its own for that time, which no silo takes for a member.
-        var (address, status) = own.Cluster.IsNone ? (SiloAddress.New(silo.Address.Endpoint, 1), SiloStatus.Joining) : (silo.Address, SiloStatus.Active);
-        return new()
-        {
-            SiloAddress = address, SiloName = _settings.NodeId.Value, Status = status, ProxyPort = _settings.Ports.Gateway,
-            HostName = new RowLabel(own.Cluster, own.Position.History, RowLabel.HashOf(_settings.Upstreams)).ToHostName(Dns.GetHostName()),
-            RoleName = NodeHost.ServiceId, StartTime = silo.Started, IAmAliveTime = _time.GetUtcNow().UtcDateTime, SuspectTimes = [],
-        };
-    }
-
-    /// <inheritdoc/>
-    public Task RejoinAsync(CancellationToken cancellation) => SiloRejoin.RunAsync(this, _fault, _time, cancellation);
 
     public Task StopAsync(CancellationToken cancellation) => _running?.Host.StopAsync(cancellation) ?? Task.CompletedTask;
 

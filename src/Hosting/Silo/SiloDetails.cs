@@ -4,10 +4,10 @@ using Orleans.Runtime;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Name and addresses of a node's silo. Orleans would take the generation, by which the others tell a silo from its predecessor, from the clock alone:
-/// of a node that was killed before its clock was set back, the old row wins, and each new silo ends itself.
+/// Name and addresses of a node's silo. Its generation is fixed, because no other silo has to tell it from its predecessor. Orleans would
+/// take it from the clock, and with a clock before 2022 it would be negative, which marks a client.
 /// </summary>
-internal sealed class SiloDetails(NodeSettings settings, int generation) : ILocalSiloDetails
+internal sealed class SiloDetails(NodeSettings settings) : ILocalSiloDetails
 {
     public string Name { get; } = settings.NodeId.Value;
 
@@ -15,7 +15,7 @@ internal sealed class SiloDetails(NodeSettings settings, int generation) : ILoca
 
     public string DnsHostName { get; } = Dns.GetHostName();
 
-    public SiloAddress SiloAddress { get; } = SiloAddress.New(settings.Address, settings.Ports.Silo, generation);
+    public SiloAddress SiloAddress { get; } = SiloAddress.New(settings.Address, settings.Ports.Silo, 1);
 
     public SiloAddress GatewayAddress { get; } = SiloAddress.New(settings.Address, settings.Ports.Gateway, 0);
 }

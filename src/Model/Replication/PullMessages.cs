@@ -9,9 +9,8 @@ namespace Quicksilver.Model;
 /// <param name="Chain">Chain hash of the child at its position: the source compares it with its own.</param>
 /// <param name="Accepts">What pages may be compressed with; none where the way between them is short.</param>
 /// <param name="Keyspaces">Patterns of the keyspaces that the child holds, see <see cref="Subscription"/>; null for all. The catalog comes along always.</param>
-/// <param name="Proof">That the child may pull under its name; null over a connection without TLS.</param>
+/// <remarks>ID 8 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.OpenPullRequest")]
-[method: System.Text.Json.Serialization.JsonConstructor, Newtonsoft.Json.JsonConstructor]
 public sealed record OpenPullRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,
@@ -20,26 +19,11 @@ public sealed record OpenPullRequest(
     [property: Id(4)] LogPosition Position,
     [property: Id(5)] ChainHash Chain,
     [property: Id(6)] PageEncoding Accepts = PageEncoding.None,
-    [property: Id(7)] string[]? Keyspaces = null,
-    [property: Id(8)] PeerProof? Proof = null)
+    [property: Id(7)] string[]? Keyspaces = null)
 {
-    /// <summary>A request without a proof. Programs that were compiled before there were proofs call this constructor.</summary>
-    public OpenPullRequest(
-        NodeId Child, RegionName Region, string Gateway, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts,
-        string[]? Keyspaces)
-        : this(Child, Region, Gateway, Cluster, Position, Chain, Accepts, Keyspaces, null)
-    {
-    }
-
-    /// <summary>All members except <see cref="Proof"/>.</summary>
-    public void Deconstruct(
-        out NodeId Child, out RegionName Region, out string Gateway, out ClusterUuid Cluster, out LogPosition Position, out ChainHash Chain,
-        out PageEncoding Accepts, out string[]? Keyspaces) =>
-        Deconstruct(out Child, out Region, out Gateway, out Cluster, out Position, out Chain, out Accepts, out Keyspaces, out _);
-
     /// <summary>
     /// The newest history of the cluster that the child has, or has heard of from another node. A source whose history was replaced by it stops serving.
-    /// None from older builds, and from a caller that is not a node.
+    /// None from a caller that is not a node.
     /// </summary>
     [Id(9)] public HistoryId Newest { get; init; }
 

@@ -36,9 +36,8 @@ public enum SnapshotSection : byte
 /// <param name="Except">Patterns of those that it holds already, at a position that the snapshot must not be before; null for none.</param>
 /// <param name="Adds">True where the child keeps what it has, and <paramref name="Except"/> counts.</param>
 /// <param name="Applied">Where the child stands: one that adds pulls on from there, up to the snapshot, before it takes it in.</param>
-/// <param name="Proof">As in <see cref="OpenPullRequest"/>.</param>
+/// <remarks>ID 7 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.OpenSnapshotRequest")]
-[method: System.Text.Json.Serialization.JsonConstructor, Newtonsoft.Json.JsonConstructor]
 public sealed record OpenSnapshotRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,
@@ -46,22 +45,8 @@ public sealed record OpenSnapshotRequest(
     [property: Id(3)] string[]? Keyspaces = null,
     [property: Id(4)] string[]? Except = null,
     [property: Id(5)] bool Adds = false,
-    [property: Id(6)] Revision Applied = default,
-    [property: Id(7)] PeerProof? Proof = null)
+    [property: Id(6)] Revision Applied = default)
 {
-    /// <summary>A request without a proof. Programs that were compiled before there were proofs call this constructor.</summary>
-    public OpenSnapshotRequest(
-        NodeId Child, RegionName Region, ClusterUuid Cluster, string[]? Keyspaces, string[]? Except, bool Adds, Revision Applied)
-        : this(Child, Region, Cluster, Keyspaces, Except, Adds, Applied, null)
-    {
-    }
-
-    /// <summary>All members except <see cref="Proof"/>.</summary>
-    public void Deconstruct(
-        out NodeId Child, out RegionName Region, out ClusterUuid Cluster, out string[]? Keyspaces, out string[]? Except, out bool Adds,
-        out Revision Applied) =>
-        Deconstruct(out Child, out Region, out Cluster, out Keyspaces, out Except, out Adds, out Applied, out _);
-
     /// <summary>As <see cref="OpenPullRequest.Newest"/>.</summary>
     [Id(8)] public HistoryId Newest { get; init; }
 

@@ -16,10 +16,6 @@ public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [proper
     internal static bool IsOfBackup(NodeId name) =>
         name.Value?.Split('-') is ["backup", { Length: 15 or 16 } time] && time.All(char.IsAsciiHexDigitLower);
 
-    /// <summary>For a node before version 0.5, which does not know the certificate of a call: the signer may pull from it under a name.</summary>
-    internal static PeerProof Of(PeerCertificate own, NodeId source, NodeId child) =>
-        Sign(own, $"quicksilver pull\n{own.Name.Cluster}\n{source}\n{child}");
-
     /// <param name="text">Its first line says what the signature is for, so that it is good for nothing else.</param>
     internal static PeerProof Sign(PeerCertificate own, string text)
     {

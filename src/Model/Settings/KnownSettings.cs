@@ -62,13 +62,13 @@ internal static class KnownSettings
     /// <summary>The port for applications with a certificate, <c>qs</c> and other nodes.</summary>
     public static readonly Setting<int> GatewayPort = new("Ports:Gateway", DefaultGatewayPort, 1, MaxPort);
 
-    /// <summary>Every node binds this port, so it must be free. Other nodes connect to it only during an upgrade from 0.1.</summary>
+    /// <summary>Every node binds this port, so it must be free. Nothing connects to it.</summary>
     public static readonly Setting<int> SiloPort = new("Ports:Silo", DefaultSiloPort, 1, MaxPort);
 
     /// <summary>The port of the API, of health checks and of metrics.</summary>
     public static readonly Setting<int> HttpPort = new("Ports:Http", DefaultHttpPort, 1, MaxPort);
 
-    /// <summary>Permits other addresses than loopback without a certificate, and membership stores on other machines without TLS.</summary>
+    /// <summary>Permits other addresses than loopback without a certificate.</summary>
     public static readonly SwitchSetting AllowInsecure = new("AllowInsecure");
 
     /// <summary>
@@ -160,11 +160,6 @@ internal static class KnownSettings
     /// </summary>
     /// <remarks>path of a JSON file</remarks>
     public static readonly Setting HubMembersFile = new("Hub:MembersFile");
-
-    /// <summary>No effect; remove it.</summary>
-    /// <value><c>database</c></value>
-    /// <remarks><c>database</c>, <c>files</c></remarks>
-    public static readonly Setting RaftLog = new("Hub:RaftLog");
 
     /// <summary>
     /// A replica replicates from these gateways of the hub or of another region, in order of preference. Writes go there too.
@@ -288,15 +283,8 @@ internal static class KnownSettings
     /// <summary>As <c>Flags:AllowedOrigins</c>, with commas between the origins.</summary>
     public static readonly Setting DevelopmentOrigins = new("Development:AllowedOrigins");
 
-    /// <summary>A membership store, which only nodes of 0.1 and 0.2 need. At most one is set; with <c>File</c>, the value is read from that file.</summary>
-    public static readonly Setting[] Membership =
-    [
-        new("Membership:Directory"), new("Membership:Redis"), new("Membership:RedisFile"), new("Membership:PostgreSql"),
-        new("Membership:PostgreSqlFile"), new("Membership:AzureTable"), new("Membership:AzureTableFile"),
-    ];
-
     /// <summary>All of the above, by their keys in any case.</summary>
     public static IReadOnlyDictionary<string, Setting> ByKey => field ??= typeof(KnownSettings).GetFields()
-        .Select(declared => declared.GetValue(null)).OfType<Setting>().Concat(Membership)
+        .Select(declared => declared.GetValue(null)).OfType<Setting>()
         .ToDictionary(setting => setting.Key, StringComparer.OrdinalIgnoreCase);
 }

@@ -189,7 +189,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         {
             store = NodeRuntime.OpenStore(settings, directory);
             var role = new ReplicaRole(settings, store, new(() => settings.Upstreams, IsDownstream: _ => false, Region: null), _time, _loggers);
-            engines = new(settings, directory, role, downstreams: null, notice: () => null, _time, _loggers);
+            engines = new(settings, directory, role, downstreams: null, _time, _loggers);
 
             // TryGet needs the rings of each View, and must not allocate to read them.
             store.Prepare = view => role.Node.Rings.Of(view);

@@ -9,9 +9,8 @@ namespace Quicksilver.Hosting;
 
 /// <summary>Puts together what the parts of a node say of themselves: first its storage, then its role.</summary>
 /// <param name="downstreams">Null for an embedded replica.</param>
-/// <param name="notice">What an operator should know although the node serves as it should; null for nothing.</param>
 internal sealed class NodeMonitor(
-    INodeRole role, Downstreams? downstreams, Scrubber scrubber, DiskMeter disk, Func<string?> notice, TimeProvider time) : INodeMonitor
+    INodeRole role, Downstreams? downstreams, Scrubber scrubber, DiskMeter disk, TimeProvider time) : INodeMonitor
 {
     private static readonly string s_version = typeof(NodeMonitor).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
@@ -45,7 +44,7 @@ internal sealed class NodeMonitor(
                 progress.FullCopies, s_version, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0, _node.Store.Waiters.Inside,
                 Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
             {
-                Notice = notice(), Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
+                Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
                 Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message)
                 {
                     Share = scrubber.Progress?.Share, Left = scrubber.Progress?.Left,

@@ -11,7 +11,4 @@ public interface IReports
     /// </summary>
     /// <param name="regions">The own region first, then those below it; null to ask only whether a report is wanted.</param>
     ValueTask<ReportAnswer?> SendAsync(RegionOverview[]? regions);
-
-    /// <summary>Whether a report comes from a node of the region that it tells of.</summary>
-    bool IsAdmitted(RegionReport report);
 }

@@ -93,7 +93,6 @@ internal static class ReportCheck
         CopyProblems = node.CopyProblems?.Take(CopyCheck.MaxProblems).Select(problem => Clean(problem, MaxTextLength)).ToArray(),
         AccessEnds = node.AccessEnds?.Where(end => end is not null).Take(2 * AccessEnd.MaxListed)
             .Select(end => end with { Caller = Clean(end.Caller, MaxStateLength * 2) }).ToArray(),
-        Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
         NotReady = node.NotReady is { } notReady ? Clean(notReady, MaxTextLength) : null,
         Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,
         Shards = node.Shards is { } shards ? Clean(shards) : null,

@@ -11,7 +11,7 @@ internal sealed class GrainSnapshotSource(LinkSession session) : ISnapshotSource
     private readonly ISnapshotSourceGrain _grain = session.Grains.GetGrain<ISnapshotSourceGrain>(session.Hello.Node.Value);
 
     public async ValueTask<OpenSnapshotAnswer> OpenAsync(OpenSnapshotRequest request, CancellationToken cancellation) =>
-        await _grain.Open(request with { Proof = session.Prove(request.Child) }).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+        await _grain.Open(request).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
 
     // As in GrainLogSource.
     public async ValueTask<NextBlockAnswer> NextAsync(NextBlockRequest request, CancellationToken cancellation) =>

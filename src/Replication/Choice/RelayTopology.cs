@@ -2,20 +2,16 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Replication;
 
-/// <summary>Another node of the same region that runs.</summary>
-public readonly record struct RegionPeer(NodeId Node, string Gateway);
-
 /// <summary>Another node of the same region, which may be down.</summary>
-/// <param name="IsListed">A membership table says that it runs.</param>
 /// <param name="CanServe">False if it has no usable data, or not all keyspaces of this node.</param>
-internal sealed record KnownPeer(NodeId Node, string Gateway, bool IsListed = false, bool CanServe = true);
+internal sealed record KnownPeer(NodeId Node, string Gateway, bool CanServe = true);
 
 /// <summary>
 /// Which sources a node of a region has, best first. The first nodes of the region by name are its relays: they pull from other regions, and
 /// the rest from them. Who is a relay follows from who runs, so that nobody has to agree on it; two nodes that see it differently for a moment
 /// only pull twice.
 /// </summary>
-public static class RelayTopology
+internal static class RelayTopology
 {
     /// <summary>Neighbours that a relay knows to run, to pull from if it loses its upstreams.</summary>
     private const int Fallbacks = 2;
@@ -23,19 +19,16 @@ public static class RelayTopology
     /// <summary>Most links to nodes that run and cannot serve. In a new region that is all of them.</summary>
     private const int MaxUseless = 4;
 
-    /// <param name="others">The other nodes of the region that run, in any order.</param>
+    /// <param name="known">The other nodes of the region, in any order.</param>
     /// <param name="upstreams">Gateways outside the region, best first.</param>
     /// <param name="relays">How many nodes of the region pull from outside, at least 1.</param>
     /// <param name="isEmpty">True where the node has nothing yet: a neighbour has the state near at hand.</param>
-    public static IReadOnlyList<string> Of(NodeId self, IEnumerable<RegionPeer> others, IReadOnlyList<string> upstreams, int relays, bool isEmpty) =>
-        Of(self, others.Select(other => new KnownPeer(other.Node, other.Gateway, IsListed: true)), _ => false, upstreams, relays, isEmpty, []);
-
     /// <param name="isLinked">
     /// Keeps a link to a node, and says whether it is up or in its first attempt. Only the first nodes are asked, so that the links of a
     /// region grow with its size, and not with the square of it.
     /// </param>
     /// <param name="owners">In a sharded region these come first as relays: their change logs are longer than those of edges.</param>
-    internal static IReadOnlyList<string> Of(
+    public static IReadOnlyList<string> Of(
         NodeId self, IEnumerable<KnownPeer> known, Func<NodeId, bool> isLinked, IReadOnlyList<string> upstreams, int relays, bool isEmpty,
         IReadOnlyCollection<NodeId> owners)
     {
@@ -49,7 +42,7 @@ public static class RelayTopology
         foreach (var (index, other) in ranked.Index())
         {
             var isAsked = gateways.Count < wanted && useless < MaxUseless;
-            if (!((isAsked && isLinked(other.Node)) || other.IsListed))
+            if (!isAsked || !isLinked(other.Node))
             {
                 unasked += !isAsked && index < place ? 1 : 0;
             }

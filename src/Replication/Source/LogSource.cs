@@ -38,17 +38,16 @@ public sealed record PullChild(NodeId Node, RegionName Region, string Gateway, R
 /// in <see cref="PageStatus.SourceDamaged"/> and is never sent.
 /// </summary>
 /// <param name="upstream">The node that this one pulls from, that one's, and so on up to the hub; empty where it pulls from nobody.</param>
-/// <param name="isAdmitted">Whether somebody may pull under a name; null where all may.</param>
 public sealed class LogSource(
-    NodeId self, NodeStore store, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream = null,
-    Func<NodeId, PeerProof?, bool>? isAdmitted = null) : ILogSource, IDisposable
+    NodeId self, NodeStore store, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream = null)
+    : ILogSource, IDisposable
 {
     /// <summary>A link of 2 Mbit/s carries this much in the time that a <see cref="StandbyRace"/> gives a relay.</summary>
     private const int NearBytes = 32 * 1024;
 
     private readonly TimeSpan _maxWait = options.MaxWait;
     private readonly CancellationTokenSource _stop = new();
-    private readonly PullServer _server = new(self, new StoreFence(store), clock, options, time, upstream, isAdmitted);
+    private readonly PullServer _server = new(self, new StoreFence(store), clock, options, time, upstream);
     private readonly NodeStore _store = store;
     private readonly TimeProvider _time = time;
 

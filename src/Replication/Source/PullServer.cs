@@ -9,8 +9,7 @@ namespace Quicksilver.Replication;
 /// </summary>
 /// <param name="time">Only read, never waited for.</param>
 internal sealed class PullServer(
-    NodeId self, IHistoryFence fence, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream,
-    Func<NodeId, PeerProof?, bool>? isAdmitted)
+    NodeId self, IHistoryFence fence, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream)
 {
     private const int MaxGatewayLength = 512;
 
@@ -106,11 +105,6 @@ internal sealed class PullServer(
             || !Subscription.TryCreate(request.Keyspaces, out var subscription, out _))
         {
             return new(OpenPullStatus.Unavailable, 0, progress.Cluster, progress.Position, progress.Oldest, clock.Now, [self], default);
-        }
-
-        if (isAdmitted?.Invoke(request.Child, request.Proof) == false)
-        {
-            return new(OpenPullStatus.Refused, 0, progress.Cluster, default, default, default, [self], default);
         }
 
         var path = Path;

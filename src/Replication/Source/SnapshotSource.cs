@@ -40,8 +40,8 @@ public sealed record SnapshotSourceOptions
 /// </summary>
 /// <param name="termOf">Hub: the term of a Raft entry, or null where it is not known any more. Null on a replica.</param>
 public sealed class SnapshotSource(
-    NodeId self, NodeStore store, Func<LogIndex, Term?>? termOf, SnapshotSourceOptions options, TimeProvider time,
-    Func<NodeId, PeerProof?, bool>? isAdmitted = null) : ISnapshotSource, IDisposable
+    NodeId self, NodeStore store, Func<LogIndex, Term?>? termOf, SnapshotSourceOptions options, TimeProvider time)
+    : ISnapshotSource, IDisposable
 {
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(15);
 
@@ -155,11 +155,6 @@ public sealed class SnapshotSource(
         if (request.Child == self)
         {
             return Refuse(SnapshotStatus.Self);
-        }
-
-        if (isAdmitted?.Invoke(request.Child, request.Proof) == false)
-        {
-            return Refuse(SnapshotStatus.Refused);
         }
 
         // The caller may be an application, whose word does not fence a source. A node says the same when it opens its pull session.

@@ -4,16 +4,6 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>Where a member of version 0.1 kept its Raft log. It is always in the database now, and one in files is moved there.</summary>
-public enum RaftLogKind
-{
-    /// <summary>In its database.</summary>
-    Database = 0,
-
-    /// <summary>In files of the consensus library.</summary>
-    Files = 1,
-}
-
 /// <summary>What a Raft member needs to start.</summary>
 public sealed record RaftNodeOptions
 {
@@ -75,9 +65,6 @@ public sealed record RaftNodeOptions
 
     /// <summary>Members show certificates to each other; null for a hub without.</summary>
     internal PeerTransport? Transport { get; init; }
-
-    /// <summary>Has no effect: the log is in the database.</summary>
-    public RaftLogKind Log { get; init; } = RaftLogKind.Database;
 
     /// <summary>Size of one file of a log that is moved out of files: bytes, a power of two. Default 16 MiB, as of all nodes.</summary>
     public int ChunkBytes { get; init; } = 16 << 20;

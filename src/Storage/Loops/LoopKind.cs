@@ -11,7 +11,6 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind Audit = new("audit", "this member logs no changes to the audit trail");
     public static readonly LoopKind Clocks = new("clocks", "the clocks of the hub members are not compared");
     public static readonly LoopKind Moves = new("moves", "other hub members may not learn the new address of a member");
-    public static readonly LoopKind RestoreCheck = new("restore-check", "a hub that was restored on other machines may not be noticed");
     public static readonly LoopKind OldHub = new("old-hub", "a hub from before a restore may take writes if it returns");
     public static readonly LoopKind Truncation = new("truncation", "the change log grows");
     public static readonly LoopKind IdleStamp = new("idle-stamp", "the last minutes of the change log stay until the next write");
@@ -28,7 +27,6 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind HubMembers = new("hub-members", "nodes that have joined may not learn of new hub members");
     public static readonly LoopKind IssuerKeys = new("issuer-keys", "tokens are rejected if the node lacks their issuer's signing key");
     public static readonly LoopKind Peers = new("peers", "the node does not learn of new nodes and relays");
-    public static readonly LoopKind Membership = new("membership", "the node neither reads nor updates the membership table");
     public static readonly LoopKind Overview = new("overview", "the hub and the dashboard may lack the state of this region");
     public static readonly LoopKind OverviewStart = new("overview-start", "the node may stop reporting the state of its region");
     public static readonly LoopKind Trend = new("trend", "the dashboard's charts of this node get no new samples");

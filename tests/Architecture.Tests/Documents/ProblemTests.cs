@@ -13,7 +13,7 @@ public sealed class ProblemTests
         NodeId.Parse(name), role, RegionName.Parse(role == NodeRole.Hub ? "hub" : "eu"), $"{name}:30000", new(1, 1), new(LogId.Main, new(1, 1), new(5)), default, raft, new(1),
         0, null, "as it is", [], [], 0, "0.1.0", TimeSpan.FromSeconds(role == NodeRole.Hub ? 3_600 : 9), 1 << 20, 0, 0, role == NodeRole.Hub ? ["hub-0", "hub-1"] : [], [], new(1))
     {
-        Condition = condition, Notice = "something",
+        Condition = condition,
     };
 
     [Fact]

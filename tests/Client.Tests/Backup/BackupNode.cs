@@ -51,7 +51,7 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
         IBackupPlace place, TimeProvider time, bool full, Action<long>? onBytes, CancellationToken cancellation, string name = "backup-1")
     {
         place.Prepare(time.GetUtcNow());
-        var source = new BackupSource(this, this, NodeId.Parse(name), "hub-0", _ => null) { Node = NodeId.Parse("hub-0") };
+        var source = new BackupSource(this, this, NodeId.Parse(name), "hub-0") { Node = NodeId.Parse("hub-0") };
         Task<BackupSource> ReconnectAsync(string gateway, NodeId again, CancellationToken stop)
         {
             Restart();

@@ -67,7 +67,7 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
     }
 
     /// <summary>
-    /// Hosts by words with spaces between: the name of a node or region, <c>store</c>, <c>hosts</c> for all, and <c>leader</c> or
+    /// Hosts by words with spaces between: the name of a node or region, <c>hosts</c> for all, and <c>leader</c> or
     /// <c>follower</c> for a member that had this role before the present faults.
     /// </summary>
     public IReadOnlyList<Host> Find(string words) =>
@@ -76,7 +76,6 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         {
             "leader" => [_leader!],
             "follower" => [cluster.Hubs.First(hub => hub != _leader)],
-            "store" => cluster.Store is null ? [] : [cluster.Store],
             "hosts" => cluster.Hosts,
             _ => cluster.Nodes.Where(node => node.Name == word || node.Region == word).ToList() is { Count: > 0 } nodes
                 ? (IEnumerable<Host>)nodes

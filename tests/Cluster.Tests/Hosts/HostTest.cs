@@ -10,7 +10,7 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Base of the tests on a cluster of hosts. It starts one for each test, ends each with the checks of safety, and reports a failure with
 /// all that is needed to understand and replay it.
 /// </summary>
-public abstract class HostTest(bool withStore)
+public abstract class HostTest
 {
     private const string SeedVariable = "QS_SEED";
     private const int LogLines = 15;
@@ -18,20 +18,18 @@ public abstract class HostTest(bool withStore)
 
     private protected static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private protected bool HasStore => withStore;
-
     /// <param name="names">Of the nodes; null for the usual ones.</param>
     /// <param name="prepare">Is called before any node starts.</param>
     private protected async Task RunAsync(Func<HostRun, Task> test, IReadOnlyList<string>? names = null, Func<HostCluster, Task>? prepare = null)
     {
-        var missing = HostCluster.Missing(withStore);
+        var missing = HostCluster.Missing;
         Assert.SkipWhen(missing is not null, $"A cluster of hosts needs {missing}.");
         var seed = Environment.GetEnvironmentVariable(SeedVariable) is { } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
             : new Random().Next();
         var journal = new Journal();
-        journal.Say($"{GetType().DeclaringType?.Name}+{GetType().Name}.{TestContext.Current.TestMethod?.MethodName}, seed {seed}");
-        await using var cluster = await HostCluster.CreateAsync(withStore, journal.Say, Stop, names);
+        journal.Say($"{GetType().Name}.{TestContext.Current.TestMethod?.MethodName}, seed {seed}");
+        await using var cluster = await HostCluster.CreateAsync(journal.Say, Stop, names);
         await (prepare?.Invoke(cluster) ?? Task.CompletedTask);
         var run = new HostRun(cluster, journal, seed, Stop);
         try

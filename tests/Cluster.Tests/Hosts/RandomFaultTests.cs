@@ -7,7 +7,8 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Method: a seeded <see cref="Schedule"/> of <c>QS_SOAK</c> faults, each with all checks of <see cref="HostRun"/>. The region
 /// eu has three nodes and is sharded.
 /// </summary>
-public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
+[Collection(Alone.Name)]
+public sealed class RandomFaultTests : HostTest
 {
     private static readonly string[] Names = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "eu-2", "us-0"];
 
@@ -30,10 +31,10 @@ public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
         return Task.CompletedTask;
     });
 
-    private async Task RunScheduleAsync(HostRun run, Func<Schedule, Schedule.Step> next, int count)
+    private static async Task RunScheduleAsync(HostRun run, Func<Schedule, Schedule.Step> next, int count)
     {
         var region = await run.ShardAsync(2 * ShardedRegion.LogBytes);
-        var schedule = new Schedule(run.Seed, HasStore);
+        var schedule = new Schedule(run.Seed);
         var times = new List<(TimeSpan Took, string After)>();
         for (var done = 0; done < count;)
         {
@@ -54,14 +55,8 @@ public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
             + $"maximum {Journal.Text(times[^1].Took)} ({times[^1].After})");
 
         // No move has lost a value.
-        await run.InjectAsync(new Cut("eu", "hub store"), new Kill("eu-0"));
+        await run.InjectAsync(new Cut("eu", "hub"), new Kill("eu-0"));
         await region.ReadAllAsync();
         await run.HealAndSettleAsync();
     }
-
-    [Collection(Alone.Name)]
-    public sealed class WithStore() : RandomFaultTests(withStore: true);
-
-    [Collection(Alone.Name)]
-    public sealed class WithoutStore() : RandomFaultTests(withStore: false);
 }

@@ -1,7 +1,7 @@
 namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>Random faults. The seed determines all of them, whatever the cluster does.</summary>
-internal sealed class Schedule(int seed, bool withStore)
+internal sealed class Schedule(int seed)
 {
     private static readonly string[] Members = ["leader", "leader", "hub-0", "hub-1", "hub-2"];
     private static readonly string[] Replicas = ["eu-0", "eu-1", "eu-2", "us-0"];
@@ -50,7 +50,7 @@ internal sealed class Schedule(int seed, bool withStore)
         IFault[] others = Pick<IFault[]>(
             (2, () => [OfNetwork()]),
             (2, () => [OfProcess()]),
-            (3, () => [new Cut("eu", "hub store"), new Kill(Any("eu-0", "eu-1", "eu-2"))]),
+            (3, () => [new Cut("eu", "hub"), new Kill(Any("eu-0", "eu-1", "eu-2"))]),
             (2, () => [OfReplication()]),
             (1, () => [new LostDisk(Any("eu-0", "eu-1", "eu-2"))]));
         return isInterrupted && _random.Next(2) == 0 ? [move, .. others, move.Resumed] : [move, .. others];
@@ -58,21 +58,19 @@ internal sealed class Schedule(int seed, bool withStore)
 
     private Cut OfNetwork() => Pick<Cut>(
         (3, () => Cut.Drop(Any(Nodes))),
-        (2, () => new(Any(Members), Any("hub", "hub store"))),
-        (2, () => new(Any("eu", "us"), Any("hub", "hub store"))),
+        (2, () => new(Any(Members), "hub")),
+        (2, () => new(Any("eu", "us"), "hub")),
         (1, () => new("leader", "follower")),
         (1, () => new("eu-0", "eu-1")),
         (1, () => new(Any(Members), "eu us")),
         (2, () => new(Any(Nodes), "hosts", isOneWay: true)),
-        (2, () => new("hosts", Any(Nodes), isOneWay: true)),
-        (withStore ? 1 : 0, () => new("store", "hosts")));
+        (2, () => new("hosts", Any(Nodes), isOneWay: true)));
 
     private IFault OfProcess() => Pick<IFault>(
         (4, () => new Kill(Any(Nodes))),
         (1, () => new Kill(Any(Nodes), isGraceful: true)),
         (1, () => new Kill(Any("hub", "eu", "leader follower"))),
-        (4, () => new Pause(Any(Nodes))),
-        (withStore ? 2 : 0, () => new Kill("store")));
+        (4, () => new Pause(Any(Nodes))));
 
     private IFault OfReplication() => Pick<IFault>(
         (2, () => new PausedReplication(Any(Replicas))),

@@ -86,7 +86,7 @@ public sealed class RewrittenCallTests
         {
             RegionOverview[] all = [.. names.Select(name => Blank<RegionOverview>() with { Region = RegionName.Parse(name) })];
             var call = await bench.CallAsync<IOverviewGrain>(
-                "eu/eu-0", grain => grain.Report(new(NodeId.Parse("eu-0"), default, default, null, all)));
+                "eu/eu-0", grain => grain.Report(new(NodeId.Parse("eu-0"), default, default, all)));
             return string.Join(' ', Assert.IsType<RegionReport>(call.Passed![0]).Regions.Select(one => one.Region));
         }
     }

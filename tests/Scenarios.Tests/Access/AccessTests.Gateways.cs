@@ -177,7 +177,7 @@ public sealed partial class AccessTests
         private async Task<string> PullAsync(LinkSession session, NodeId child, string[]? keyspaces)
         {
             var source = session.Grains.GetGrain<ILogSourceGrain>(Node);
-            var open = await source.Open(new(child, RegionName.Parse("eu"), "", default, LogPosition.None, default, Keyspaces: keyspaces, Proof: session.Prove(child)));
+            var open = await source.Open(new(child, RegionName.Parse("eu"), "", default, LogPosition.None, default, Keyspaces: keyspaces));
             if (open.Status != OpenPullStatus.Open)
             {
                 return $"!{open.Status}";
@@ -190,7 +190,7 @@ public sealed partial class AccessTests
         private async Task<string> CopyAsync(LinkSession session, NodeId child, string[]? keyspaces)
         {
             var source = session.Grains.GetGrain<ISnapshotSourceGrain>(Node);
-            var open = await source.Open(new(child, RegionName.Parse("eu"), default, keyspaces, Proof: session.Prove(child)));
+            var open = await source.Open(new(child, RegionName.Parse("eu"), default, keyspaces));
             if (open.Status != SnapshotStatus.Ok)
             {
                 return $"!{open.Status}";

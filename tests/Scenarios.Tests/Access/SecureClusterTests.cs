@@ -83,7 +83,7 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
             var (from, own) = (NodeId.Parse(name), _cluster["hub-0"].Status);
 
             // With a history that would stop the member if it were believed.
-            var request = new PeerRequest(from, own.Node, own.Cluster, own.Position.History.Restored(TimeProvider.System.GetUtcNow(), 1), session.Prove(from));
+            var request = new PeerRequest(from, own.Node, own.Cluster, own.Position.History.Restored(TimeProvider.System.GetUtcNow(), 1));
             Assert.NotNull((await session.Grains.GetGrain<IPeerGrain>(0).Open(request)).Problem);
             await Assert.ThrowsAsync<UnauthorizedAccessException>(() => session.Grains.GetGrain<INodeService>(service).Describe());
         }
@@ -203,13 +203,10 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
         foreach (var (child, isAdmitted) in new[] { ("eu", false), ("checkout", true), ("checkout-0", true), ("checkouts", false) })
         {
             var node = NodeId.Parse(child);
-            foreach (var proof in new[] { session.Prove(node), null })
-            {
-                var pull = await log.Open(new(node, RegionName.Parse("eu"), "", default, LogPosition.None, default, Proof: proof));
-                Assert.Equal(isAdmitted, pull.Status != OpenPullStatus.Refused);
-                var snapshot = await snapshots.Open(new(node, RegionName.Parse("eu"), default, Proof: proof));
-                Assert.Equal(isAdmitted, snapshot.Status != SnapshotStatus.Refused);
-            }
+            var pull = await log.Open(new(node, RegionName.Parse("eu"), "", default, LogPosition.None, default));
+            Assert.Equal(isAdmitted, pull.Status != OpenPullStatus.Refused);
+            var snapshot = await snapshots.Open(new(node, RegionName.Parse("eu"), default));
+            Assert.Equal(isAdmitted, snapshot.Status != SnapshotStatus.Refused);
         }
     }
 
@@ -224,10 +221,7 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
             var session = await link.ConnectAsync(TimeSpan.FromSeconds(30), Stop);
             var hub = session.Grains.GetGrain<IOverviewGrain>(0);
             var forged = new RegionOverview(RegionName.Parse("forged"), HealthLevel.Ok, "in sync", null, 1, 0, default, 0, TimeSpan.Zero, 0, [], [], TimeSpan.Zero);
-            foreach (var proof in new[] { session.Prove(NodeId.Parse(name)), null })
-            {
-                await hub.Report(new(NodeId.Parse(name), session.Hello.Node, default, proof, [forged]));
-            }
+            await hub.Report(new(NodeId.Parse(name), session.Hello.Node, default, [forged]));
 
             // The regions have reported, with the certificates of their nodes.
             Overview? overview = null;
@@ -297,11 +291,7 @@ public sealed class SecuredCluster : IAsyncLifetime
         Cluster = await LiveCluster.StartAsync(CancellationToken.None, hubs: 3, change: settings =>
         {
             Authority.IssueNode(settings.NodeId.Value, settings.Region.Value, [], CertificateAuthority.DefaultLife).Dispose();
-            return settings with
-            {
-                Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")),
-                Membership = settings.Region.Value == "eu" ? MembershipStore.Directory(Directory.Sub("membership")) : null,
-            };
+            return settings with { Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")) };
         });
         await Eventually.TrueAsync(
             () => Cluster["eu"].Engines.Node.KnowsRights!() && Cluster["us"].Engines.Node.KnowsRights!(),

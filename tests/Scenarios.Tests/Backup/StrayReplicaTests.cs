@@ -11,7 +11,6 @@ namespace Quicksilver.Scenarios.Tests;
 /// <summary>
 /// Goal: a test of a restore does no harm to the running cluster if it is a copy, and no lasting harm if it is not. Method: a live cluster
 /// whose replica us follows a second hub that was restored from its backup, and then returns.
-/// The copy shares the membership store of the hub.
 /// </summary>
 public sealed class StrayReplicaTests : IDisposable
 {
@@ -23,8 +22,6 @@ public sealed class StrayReplicaTests : IDisposable
 
     private string Backup => _directory.Sub("backup");
 
-    private MembershipStore Store => MembershipStore.Directory(_directory.Sub("membership"));
-
     [Fact]
     public Task A_copy_is_harmless_and_a_mistaken_restore_stops_only_writes_until_it_is_dismissed() => RunAsync(hubs: 1);
 
@@ -33,8 +30,7 @@ public sealed class StrayReplicaTests : IDisposable
 
     private async Task RunAsync(int hubs)
     {
-        await using var cluster = _cluster = await LiveCluster.StartAsync(
-            Stop, hubs, change: settings => settings.Role == NodeRole.Hub ? settings with { Membership = Store } : settings);
+        await using var cluster = _cluster = await LiveCluster.StartAsync(Stop, hubs);
         await using var client = cluster.Connect("eu");
         await client.Catalog.CreateAsync("shop", cancellation: Stop);
         var shop = client.Keyspace("shop");
@@ -273,7 +269,6 @@ public sealed class StrayReplicaTests : IDisposable
         _cluster.Change(hub, settings => settings with
         {
             DataDirectory = _directory.Sub(hub), HubMembers = [new(settings.NodeId, new(IPAddress.Loopback, Ports.Free()))],
-            Membership = options.Length > 0 ? Store : null,
         });
         await _cluster.StartAsync(hub, Stop);
     }

@@ -95,7 +95,7 @@ public sealed class CertificateTableTests(LimitedCluster limited) : IClassFixtur
             async () => (us = Array.Find((await overview.Look()).Regions, one => one is { Region.Value: "us", Lag: not null })) is not null, "a report of us", Stop);
         foreach (var regions in new[] { "ap below", "beside" })
         {
-            await overview.Report(new(NodeId.Parse("ap"), Hub.Node, Hub.Cluster, null, [.. regions.Split(' ').Select(name => us! with { Region = RegionName.Parse(name) })]));
+            await overview.Report(new(NodeId.Parse("ap"), Hub.Node, Hub.Cluster, [.. regions.Split(' ').Select(name => us! with { Region = RegionName.Parse(name) })]));
         }
 
         Assert.Equal(["ap", "eu", "us"], (await overview.Look()).Regions.Select(one => one.Region.Value).Order());
@@ -154,7 +154,7 @@ public sealed class CertificateTableTests(LimitedCluster limited) : IClassFixtur
             Blank<ListKeyspacesRequest>() with { Requirement = read, Limit = 1 }, Blank<AuditRequest>() with { Requirement = read, Limit = 1 },
             new CommitManyRequest(CommandBatch.Pack([command])) { OnBehalf = onBehalf }, Blank<ReaderReport>() with { Id = "one", Name = "shop", Application = "", Cursor = cursor },
             new OpenPullRequest(caller, region, "", default, default, default, Keyspaces: ["flags"]), new OpenSnapshotRequest(caller, region, default, ["flags"]),
-            new RegionReport(caller, NodeId.Parse("elsewhere"), default, null, [Blank<RegionOverview>() with { Region = region }]), Array.Empty<RosterEntry>(),
+            new RegionReport(caller, NodeId.Parse("elsewhere"), default, [Blank<RegionOverview>() with { Region = region }]), Array.Empty<RosterEntry>(),
             new PeerRequest(caller, Hub.Node, default, default, null), new AdminCall("", "qs.IHub/Upgrade", "0", []),
         ];
         return type == typeof(CallerIdentity) && onBehalf is null && parameter.Member.DeclaringType == typeof(IAdminGrain) ? null

@@ -23,12 +23,7 @@ public sealed class DatabaseRoundTripTests(SharedCluster shared) : IDisposable
     [Fact]
     public async Task The_rows_of_PostgreSQL_arrive_unchanged()
     {
-        if (MembershipServer.Missing("PostgreSql") is { } missing)
-        {
-            throw Needs.Skip(missing);
-        }
-
-        await using var server = await MembershipServer.StartAsync("PostgreSql", Stop);
+        await using var server = await PostgresServer.StartAsync(Stop);
         await RoundTripAsync(isPostgres: true, (sql, random) => RunAsync(
             Needs.Program("psql", "postgresql"), ["-Xq", "-h", "127.0.0.1", "-p", $"{server.Port}", "-U", "postgres", "-v", "ON_ERROR_STOP=1"],
             $"""

@@ -54,7 +54,7 @@ internal sealed class BlobServer : IAsyncDisposable
     private async Task StartAzureAsync(CancellationToken stop)
     {
         var port = Ports.Free();
-        await StartAsync(await Azurite.InstallAsync("blob", port, _directory.Path, stop), port, stop);
+        await StartAsync(await Azurite.InstallAsync(port, _directory.Path, stop), port, stop);
         var endpoint = $"http://127.0.0.1:{port}/{Azurite.Account}";
         var connection = $"AccountName={Azurite.Account};AccountKey={Azurite.Key};BlobEndpoint={endpoint}";
         var container = new BlobContainerClient(connection, Container);

@@ -73,12 +73,7 @@ public sealed class ShardedCluster : IAsyncLifetime
             // A node leaves a source that works only if a test pins another one, or if a read has shown that a neighbour is ahead.
             settings = Secure(settings) with { Sources = new() { StaleAfter = never, ReturnAfter = never, FirstReturnAfter = never, AvoidFor = soon, LookPeriod = soon } };
             relay = settings.NodeId.Value == "eu" ? settings.GatewayText : relay;
-            return settings.Region.Value switch
-            {
-                "eu" => settings with { Membership = MembershipStore.Directory(PathOf("membership")) },
-                "us" => settings with { Upstreams = [.. settings.Upstreams, relay!] },
-                _ => settings,
-            };
+            return settings.Region.Value == "us" ? settings with { Upstreams = [.. settings.Upstreams, relay!] } : settings;
         });
         foreach (var node in Region[1..])
         {

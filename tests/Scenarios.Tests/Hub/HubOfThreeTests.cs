@@ -6,8 +6,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
-/// Goal: any hub node takes writes and linearizable reads, and the hub goes on without one of its three. Method: three hub silos
-/// that share a membership file, two regions, the leader stopped and started.
+/// Goal: any hub node takes writes and linearizable reads, and the hub goes on without one of its three. Method: three hub silos,
+/// two regions, the leader stopped and started.
 /// </summary>
 public sealed class HubOfThreeTests(HubOfThree three) : IClassFixture<HubOfThree>
 {

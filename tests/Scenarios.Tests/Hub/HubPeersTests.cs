@@ -18,9 +18,9 @@ public sealed class HubPeersTests : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private async Task<LiveCluster> StartWithBackupAsync(int hubs, Func<NodeSettings, NodeSettings>? change = null)
+    private async Task<LiveCluster> StartWithBackupAsync()
     {
-        var cluster = await LiveCluster.StartAsync(Stop, hubs, change: change);
+        var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
 
         // They would tell the old members of the restore, too.
         await cluster.StopAsync("eu");
@@ -47,7 +47,7 @@ public sealed class HubPeersTests : IDisposable
     [Fact]
     public async Task Members_from_before_a_restore_stop_are_fenced_after_a_restart_and_join_the_restored_hub()
     {
-        await using var cluster = await StartWithBackupAsync(hubs: 3);
+        await using var cluster = await StartWithBackupAsync();
         await cluster.StopAsync("hub-0");
         await cluster.StopAsync("hub-2");
         cluster.Change("hub-0", settings => settings with { DataDirectory = _directory.Sub("restored") });
@@ -76,26 +76,8 @@ public sealed class HubPeersTests : IDisposable
         }
     }
 
-    [Fact]
-    public async Task A_hub_that_was_restored_on_another_machine_fences_the_old_one_that_shares_its_store()
-    {
-        await using var cluster = await StartWithBackupAsync(
-            hubs: 1, settings => settings.HubMembers.Count > 0 ? settings with { Membership = MembershipStore.Directory(_directory.Sub("membership")) } : settings);
-        var old = cluster["hub"];
-        var settings = old.Settings with
-        {
-            DataDirectory = _directory.Sub("restored"), Ports = new(Ports.Free(), Ports.Free(), Ports.Free()),
-            HubMembers = [new(old.Settings.NodeId, new(System.Net.IPAddress.Loopback, Ports.Free()))],
-        };
-        await using var restored = await NodeHost.StartAsync(settings, TimeProvider.System, static _ => { }, Stop);
-        await Eventually.TrueAsync(() => old.Status.Condition == NodeCondition.Fenced, "a fenced hub", Stop);
-        Assert.Contains("of the membership table", old.Status.State, StringComparison.Ordinal);
-        Assert.Equal((null, false), (old.NotReady, old.Fault.IsCompleted));
-        Assert.False(restored.Fault.IsCompleted);
-    }
-
     [Fact(Explicit = true)]
-    public async Task Status_says_that_a_member_waits_for_its_repair_and_the_repair_needs_no_membership_store()
+    public async Task Status_says_that_a_member_waits_for_its_repair()
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
         await using (var client = cluster.Connect("hub-0"))

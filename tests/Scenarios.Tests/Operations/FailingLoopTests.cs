@@ -55,7 +55,6 @@ public sealed class FailingLoopTests : IAsyncLifetime
                 Certificate = CertificateFiles.Of(_directory.Sub($"ca/{node.NodeId}.pem")),
                 KnownHub = new(_directory.Sub($"{node.NodeId}.json"), new([])),
                 Audit = new(Subscription.All, Subscription.None, 200),
-                Membership = MembershipStore.Directory(_directory.Sub($"table-{node.Region}")),
             };
         }
     }

@@ -132,24 +132,16 @@ public sealed class ClientSecondNodeTests(ClientSecondNodeTests.Region region) :
 
     public sealed class Region : IAsyncLifetime
     {
-        private readonly TempDirectory _membership = new();
-
         public LiveCluster Cluster { get; private set; } = null!;
 
         public async ValueTask InitializeAsync()
         {
-            Cluster = await LiveCluster.StartAsync(
-                CancellationToken.None,
-                change: node => node.Region.Value == "eu" ? node with { Membership = MembershipStore.Directory(_membership.Sub("eu")) } : node);
+            Cluster = await LiveCluster.StartAsync(CancellationToken.None);
             Cluster.Add("eu-1", like: "eu");
             await Cluster.StartAsync("eu-1", CancellationToken.None);
             await Cluster.LevelAsync("eu-1", CancellationToken.None);
         }
 
-        public async ValueTask DisposeAsync()
-        {
-            await Cluster.DisposeAsync();
-            _membership.Dispose();
-        }
+        public ValueTask DisposeAsync() => Cluster.DisposeAsync();
     }
 }

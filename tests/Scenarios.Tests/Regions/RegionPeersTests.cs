@@ -11,19 +11,15 @@ namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
 /// Goal: the nodes of a region find each other, serve whatever else is down, and are missed when they are gone. Method: a live cluster whose region eu has a
-/// second node and a membership table in a directory.
+/// second node.
 /// </summary>
-public sealed class RegionPeersTests : IDisposable
+public sealed class RegionPeersTests
 {
-    private readonly TempDirectory _directory = new();
-
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private string Store => _directory.Sub("membership");
-
-    private async Task<LiveCluster> StartAsync()
+    private static async Task<LiveCluster> StartAsync()
     {
-        var cluster = await LiveCluster.StartAsync(Stop, change: settings => settings.Region.Value == "eu" ? settings with { Membership = MembershipStore.Directory(Store) } : settings);
+        var cluster = await LiveCluster.StartAsync(Stop);
         cluster.Add("eu-1", like: "eu");
         await cluster.StartAsync("eu-1", Stop);
         await using var client = cluster.Connect("hub");
@@ -56,25 +52,8 @@ public sealed class RegionPeersTests : IDisposable
             $"the nodes {string.Join(' ', expected)}", Stop, found: () => found);
     }
 
-    [Fact]
-    public async Task Nodes_without_data_find_each_other_before_they_reach_the_hub()
-    {
-        string[] upstreams = [$"127.0.0.1:{Ports.Free()}"];
-        Task<NodeHost> StartEmptyAsync(string node) => NodeHost.StartAsync(
-            new()
-            {
-                Role = NodeRole.Replica, NodeId = NodeId.Parse(node), Region = RegionName.Parse("eu"), DataDirectory = _directory.Sub(node),
-                Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), Upstreams = upstreams, Membership = MembershipStore.Directory(Store),
-            },
-            TimeProvider.System, static _ => { }, Stop);
-
-        await using var relay = await StartEmptyAsync("eu-0");
-        await using var other = await StartEmptyAsync("eu-1");
-        await SurveyAsync(other, $"eu-0@{relay.Settings.GatewayText}", $"eu-1@{other.Settings.GatewayText}");
-    }
-
     [Fact(Explicit = true)]
-    public async Task Without_a_store_a_new_region_copies_once_and_its_nodes_find_each_other_at_new_addresses()
+    public async Task A_new_region_copies_once_and_its_nodes_find_each_other_at_new_addresses()
     {
         string[] region = ["ap-0", "ap-1", "ap-2"];
         await using var cluster = await LiveCluster.StartAsync(Stop);
@@ -122,7 +101,7 @@ public sealed class RegionPeersTests : IDisposable
     }
 
     [Fact]
-    public async Task A_region_that_restarts_without_its_store_and_the_hub_serves_and_its_nodes_find_each_other()
+    public async Task A_region_that_restarts_without_the_hub_serves_and_its_nodes_find_each_other()
     {
         await using var cluster = await StartAsync();
         foreach (var node in new[] { "us", "eu-1", "eu", "hub" })
@@ -130,8 +109,6 @@ public sealed class RegionPeersTests : IDisposable
             await cluster.StopAsync(node);
         }
 
-        Directory.Delete(Store, recursive: true);
-        await File.WriteAllTextAsync(Store, "", Stop);
         foreach (var node in new[] { "eu-1", "eu" })
         {
             await cluster.StartAsync(node, Stop);
@@ -195,21 +172,4 @@ public sealed class RegionPeersTests : IDisposable
             },
             string.Join("; ", regions), Stop, found: () => string.Join("; ", found));
     }
-
-    [Fact(Explicit = true)]
-    public async Task Two_clusters_that_share_a_store_and_the_names_of_their_nodes_are_kept_apart()
-    {
-        await using var first = await StartAsync();
-
-        // Its nodes are empty when they first read the rows of the other cluster.
-        await using var second = await StartAsync();
-        foreach (var cluster in new[] { first, second })
-        {
-            Assert.Equal([cluster["hub"].Status.Cluster], new[] { "eu", "eu-1" }.Select(node => cluster[node].Status.Cluster).Distinct());
-            await SurveyAsync(cluster["eu"], $"eu@{cluster.Gateway("eu")}", $"eu-1@{cluster.Gateway("eu-1")}");
-            await cluster.EqualAsync("eu-1", Stop);
-        }
-    }
-
-    public void Dispose() => _directory.Dispose();
 }

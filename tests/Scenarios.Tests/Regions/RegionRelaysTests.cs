@@ -8,8 +8,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
-/// Goal: a relay does not spread or hide wrong data. Method: the rules on the status of a neighbour, and a live region of two nodes without
-/// a membership store.
+/// Goal: a relay does not spread or hide wrong data. Method: the rules on the status of a neighbour, and a live region of two nodes.
 /// </summary>
 public sealed class RegionRelaysTests
 {

@@ -16,7 +16,6 @@ namespace Quicksilver.Scenarios.Tests;
 /// </summary>
 public sealed class SteeringTests : IAsyncLifetime
 {
-    private readonly TempDirectory _directory = new();
     private LiveCluster _cluster = null!;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -26,7 +25,7 @@ public sealed class SteeringTests : IAsyncLifetime
         _cluster = await LiveCluster.StartAsync(Stop, proxied: true, change: settings => settings.Region.Value == "eu"
             ? settings with
             {
-                Membership = MembershipStore.Directory(_directory.Sub("membership")), MaxLag = TimeSpan.FromMilliseconds(1),
+                MaxLag = TimeSpan.FromMilliseconds(1),
 
                 // Only the pause moves eu-1 to another upstream.
                 Sources = new() { StaleAfter = TimeSpan.FromHours(1) },
@@ -42,7 +41,6 @@ public sealed class SteeringTests : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
-        _directory.Dispose();
     }
 
     private async Task<QsRun> QsAsync(int code, string line)

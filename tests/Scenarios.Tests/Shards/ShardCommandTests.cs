@@ -41,9 +41,7 @@ public sealed class ShardCommandTests(SharedCluster shared)
     [Fact(Explicit = true)]
     public async Task Qs_shards_a_region_moves_its_shards_and_restores_full_copies()
     {
-        using var directory = new TempDirectory();
-        await using var cluster = await LiveCluster.StartAsync(
-            Stop, change: settings => settings.Region.Value == "eu" ? settings with { Membership = MembershipStore.Directory(directory.Sub("membership")) } : settings);
+        await using var cluster = await LiveCluster.StartAsync(Stop);
         cluster.Add("eu-1", like: "eu");
         await cluster.StartAsync("eu-1", Stop);
         await using var client = cluster.Connect("hub");

@@ -80,7 +80,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
         await AssertScansAsync(keyspace, missed);
 
         var cached = Keys.Except(ofBoth).ToArray();
-        await RestartWithoutStoreAsync(keyspace, cached, missed);
+        await RestartEdgeAsync(keyspace, cached, missed);
         await Cluster.StopAsync("eu-1");
         await AskUpstreamAsync(keyspace, cached, ofBoth[2..^1]);
 
@@ -112,43 +112,15 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     }
 
     /// <summary>The edge keeps its cache, and reaches the owners that it knew.</summary>
-    private async Task RestartWithoutStoreAsync(IKeyspace keyspace, string[] cached, string[] changed)
+    private async Task RestartEdgeAsync(IKeyspace keyspace, string[] cached, string[] changed)
     {
         await AssertReadsAsync(keyspace, cached);
-        var store = sharded.PathOf("membership");
         await Cluster.StopAsync(Edge);
-        await Eventually.TrueAsync(() => TryBlock(store), "a file in place of the membership store", Stop);
-        try
-        {
-            await Cluster.StartAsync(Edge, Stop);
-            await AssertReadsAsync(keyspace, cached);
-            Assert.Equal(0, sharded.CountsOf(Edge).Sources.Owner);
-            await AssertScansAsync(keyspace, changed);
-            await AssertReadsAsync(keyspace, cached);
-        }
-        finally
-        {
-            File.Delete(store);
-        }
-    }
-
-    /// <summary>A running node may create the directory again at any time.</summary>
-    private static bool TryBlock(string store)
-    {
-        try
-        {
-            if (Directory.Exists(store))
-            {
-                Directory.Delete(store, recursive: true);
-            }
-
-            File.WriteAllText(store, "");
-            return true;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
+        await Cluster.StartAsync(Edge, Stop);
+        await AssertReadsAsync(keyspace, cached);
+        Assert.Equal(0, sharded.CountsOf(Edge).Sources.Owner);
+        await AssertScansAsync(keyspace, changed);
+        await AssertReadsAsync(keyspace, cached);
     }
 
     /// <summary>The upstream answers for shards without a running owner, and gets that wait for it hold up no others.</summary>

@@ -64,8 +64,8 @@ internal sealed class SimulatedNode
     /// <summary>An operator has paused this process.</summary>
     public bool IsPaused => Replicator?.IsPaused == true;
 
-    /// <summary>True where the membership table of its region names it.</summary>
-    public bool IsListed => IsUp || _world.Now - _changedAt < Tuning.DeclaredDeadAfter;
+    /// <summary>True while the links of its neighbours take it for running.</summary>
+    public bool SeemsUp => IsUp || _world.Now - _changedAt < Tuning.LinkLostAfter;
 
     public SimulatedSource Source { get; private set; } = null!;
 

@@ -9,7 +9,7 @@ internal sealed class SimulatedSource(World world, SimulatedNode node, Simulated
     private readonly List<(Revision Wanted, Action Run)> _polls = [];
 
     public PullServer Server { get; } =
-        new(node.Id, disk, node.LogClock, Tuning.Source, node.Time, () => node.Replicator?.Puller.Route ?? [], null);
+        new(node.Id, disk, node.LogClock, Tuning.Source, node.Time, () => node.Replicator?.Puller.Route ?? []);
 
     public SourceDescription Describe() =>
         node.IsPaused ? Server.Describe(disk.Progress) with { Age = null } : Server.Describe(disk.Progress);

@@ -32,8 +32,9 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
     public SourceStanding StandingOf(Connection connection) =>
         _chooser.StandingOf(connection.Target.Id.Value, node.Source.Server.IsPulledBy, world.Now);
 
-    public IReadOnlyList<string> Candidates =>
-        RelayTopology.Of(node.Id, world.NeighboursOf(node), node.Upstreams, world.Relays, node.Store.Progress.Cluster.IsNone);
+    public IReadOnlyList<string> Candidates => RelayTopology.Of(
+        node.Id, world.NeighboursOf(node), other => world.Find(other.Value).SeemsUp, node.Upstreams, world.Relays,
+        node.Store.Progress.Cluster.IsNone, owners: []);
 
     public IPullLink LinkOf(Connection connection) => new Link(this, world, connection);
 

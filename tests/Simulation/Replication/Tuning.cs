@@ -54,8 +54,8 @@ internal static class Tuning
     public static readonly TimeSpan MinLife = TimeSpan.FromMilliseconds(700);
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long the membership table names a node that is gone.</summary>
-    public static readonly TimeSpan DeclaredDeadAfter = TimeSpan.FromSeconds(3);
+    /// <summary>How long the link to a neighbour that is gone stays up.</summary>
+    public static readonly TimeSpan LinkLostAfter = TimeSpan.FromSeconds(3);
 
     /// <summary>After everything has healed: until all nodes are level, and until each pulls from where it should.</summary>
     public static readonly TimeSpan LivenessBound = TimeSpan.FromSeconds(60);

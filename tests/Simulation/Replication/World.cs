@@ -60,12 +60,12 @@ internal sealed class World
     /// <summary>Gateways are called as their nodes.</summary>
     public SimulatedNode Find(string gateway) => _byGateway[gateway];
 
-    /// <summary>The other nodes of a region, as its membership table names them.</summary>
-    public List<RegionPeer> NeighboursOf(SimulatedNode node) =>
+    /// <summary>The other nodes of a region, running or not.</summary>
+    public List<KnownPeer> NeighboursOf(SimulatedNode node) =>
     [
         .. from other in Nodes
-           where other != node && other.Region == node.Region && other.IsListed
-           select new RegionPeer(other.Id, other.Id.Value),
+           where other != node && other.Region == node.Region
+           select new KnownPeer(other.Id, other.Id.Value),
     ];
 
     /// <summary>The relays of a region when all of its nodes run.</summary>

@@ -1,6 +1,6 @@
 namespace Quicksilver.Testing.Hosts;
 
-/// <summary>A network namespace with one address and one service: a node, or the membership store.</summary>
+/// <summary>A network namespace with one address and one service, a node.</summary>
 /// <param name="place">Its number in the <see cref="MemberNetwork"/>.</param>
 /// <param name="settings">The environment of its service.</param>
 public sealed class Host(string name, int place, string address, string data, Dictionary<string, string> settings, Service service)

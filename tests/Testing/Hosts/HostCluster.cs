@@ -4,20 +4,16 @@ using System.Text.RegularExpressions;
 namespace Quicksilver.Testing.Hosts;
 
 /// <summary>
-/// A cluster as an operator sets it up on several hosts: by default a hub of three, the region eu with two nodes and us with one. TLS everywhere, and
-/// optionally Redis as the membership store of the hub and eu. Each host is a network namespace. One per process at a time; needs root.
+/// A cluster as an operator sets it up on several hosts: by default a hub of three, the region eu with two nodes and us with one. TLS everywhere.
+/// Each host is a network namespace. One per process at a time; needs root.
 /// </summary>
 public sealed class HostCluster : IAsyncDisposable
 {
     /// <summary>Exists, and <see cref="Credentials"/> may read and write it.</summary>
     public const string Keyspace = "hosts";
 
-    /// <summary>The one of <see cref="Host.Settings"/> that has the connection string of the store.</summary>
-    public const string StoreSetting = "Quicksilver__Membership__Redis";
-
-    /// <summary>Hosts for <see cref="ReplaceHubHosts"/> or <see cref="AddReplicaAsync"/>. Their places follow those of the nodes and the store.</summary>
+    /// <summary>Hosts for <see cref="ReplaceHubHosts"/> or <see cref="AddReplicaAsync"/>. Their places follow those of the nodes.</summary>
     private const int SparePlaces = 3;
-    private const int StorePort = 6_380;
 
     private static readonly string[] DefaultNames = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "us-0"];
 
@@ -34,12 +30,10 @@ public sealed class HostCluster : IAsyncDisposable
     private HostCluster(HostNetwork network, string program, IReadOnlyList<string> names, Action<string> say) =>
         (Network, _program, _names, _say) = (network, program, names, say);
 
-    private int StorePlace => _names.Count;
-
-    private int FirstSparePlace => StorePlace + 1;
+    private int FirstSparePlace => _names.Count;
 
     /// <summary>What is missing to run one, for people; null if nothing is.</summary>
-    public static string? Missing(bool withStore) => MemberNetwork.Missing ?? (withStore ? MembershipServer.Missing("Redis") : null);
+    public static string? Missing => MemberNetwork.Missing;
 
     public HostNetwork Network { get; }
 
@@ -50,9 +44,7 @@ public sealed class HostCluster : IAsyncDisposable
 
     public IReadOnlyList<Host> Replicas => [.. Nodes.Where(node => !node.IsHub)];
 
-    public Host? Store { get; private set; }
-
-    /// <summary>All hosts: also the store, and those that were replaced.</summary>
+    /// <summary>All hosts, also those that were replaced.</summary>
     public IReadOnlyList<Host> Hosts => _hosts;
 
     public Host this[string name] => Nodes.Single(node => node.Name == name);
@@ -72,15 +64,14 @@ public sealed class HostCluster : IAsyncDisposable
 
     /// <summary>Makes the hosts and their certificates. No service runs yet.</summary>
     /// <param name="names">Of the nodes, as REGION-NUMBER, hub members first.</param>
-    public static async Task<HostCluster> CreateAsync(bool withStore, Action<string> say, CancellationToken stop, IReadOnlyList<string>? names = null)
+    public static async Task<HostCluster> CreateAsync(Action<string> say, CancellationToken stop, IReadOnlyList<string>? names = null)
     {
         names ??= DefaultNames;
         var program = await HostPrograms.NodeAsync().WaitAsync(stop);
-        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(names.Count + 1 + SparePlaces, stop)), program, names, say);
+        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(names.Count + SparePlaces, stop)), program, names, say);
         try
         {
             await cluster.MakeCertificatesAsync(stop);
-            cluster.Store = withStore ? cluster.AddStore() : null;
             cluster.Nodes = [.. names.Select(cluster.AddNode)];
             cluster.ConfigureHub();
             return cluster;
@@ -95,13 +86,6 @@ public sealed class HostCluster : IAsyncDisposable
     /// <summary>The first start of all services. Returns when the nodes are ready and have the keyspace and the credentials.</summary>
     public async Task StartAsync(CancellationToken stop)
     {
-        if (Store is not null)
-        {
-            Store.Service.Start();
-            await Eventually.TrueAsync(
-                () => Store.Service.Log.Any(line => line.Contains("Ready to accept", StringComparison.Ordinal)), "the store", stop);
-        }
-
         foreach (var node in Nodes)
         {
             node.Service.Start();
@@ -209,7 +193,6 @@ public sealed class HostCluster : IAsyncDisposable
     private async Task MakeCertificatesAsync(CancellationToken stop)
     {
         await MakeAsync("init", "hosts");
-        await MakeAsync("application", "store", "--host", Network.AddressOf(StorePlace));
         foreach (var (place, name) in _names.Index())
         {
             var region = name.Split('-')[0];
@@ -220,19 +203,6 @@ public sealed class HostCluster : IAsyncDisposable
         await MakeAsync("application", "admin");
 
         async Task MakeAsync(params string[] args) => (await QsAsync([], ["certificates", .. args], stop)).Success();
-    }
-
-    private Host AddStore()
-    {
-        var data = Directory.CreateDirectory(PathOf("store")).FullName;
-        return Add(
-            "store", StorePlace, data, [],
-            [
-                "redis-server", "--bind", Network.AddressOf(StorePlace), "--port", "0", "--tls-port", $"{StorePort}",
-                "--tls-auth-clients", "no",
-                "--tls-cert-file", CertificateOf("store"), "--tls-key-file", Path.ChangeExtension(CertificateOf("store"), "key"),
-                "--protected-mode", "no", "--dir", data, "--appendonly", "yes", "--save", "",
-            ]);
     }
 
     private Host AddNode(string name, int place)
@@ -246,23 +216,12 @@ public sealed class HostCluster : IAsyncDisposable
             ["Quicksilver__Address"] = Network.AddressOf(place),
             ["Quicksilver__Security__Certificate"] = CertificateOf(name),
         };
-        var node = Add(name, place, data, settings, [_program]);
+        var service = new Service([.. Network.Under(place), _program], settings, $"{data}.log", _rules, text => _say($"{name} {text}"));
+        var node = new Host(name, place, Network.AddressOf(place), data, settings, service);
+        _hosts.Add(node);
         settings["Quicksilver__Role"] = node.IsHub ? "hub" : "replica";
         settings["Quicksilver__Region"] = node.Region;
-        if (Store is not null && node.Region != "us")
-        {
-            settings[StoreSetting] = $"{Store.Address}:{StorePort},ssl=true,checkCertificateRevocation=false";
-            settings["SSL_CERT_FILE"] = Authority;
-        }
-
         return node;
-    }
-
-    private Host Add(string name, int place, string data, Dictionary<string, string> settings, string[] command)
-    {
-        var service = new Service([.. Network.Under(place), .. command], settings, $"{data}.log", _rules, text => _say($"{name} {text}"));
-        _hosts.Add(new(name, place, Network.AddressOf(place), data, settings, service));
-        return _hosts[^1];
     }
 
     private void ConfigureHub()

@@ -1,6 +1,6 @@
 namespace Quicksilver.Cluster.Tests.Hosts;
 
-/// <summary>Processes of nodes or of the store end, and stay down until the healing.</summary>
+/// <summary>Processes of nodes end, and stay down until the healing.</summary>
 /// <param name="isGraceful">SIGTERM instead of SIGKILL.</param>
 internal sealed class Kill(string hosts, bool isGraceful = false) : IFault
 {

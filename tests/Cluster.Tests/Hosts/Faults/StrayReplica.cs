@@ -41,14 +41,13 @@ internal sealed class StrayReplica : IFault
         run.Journal.Say($"{stray} has fenced the hub with {_history}");
     }
 
-    /// <summary>The test hub borrows the host and the certificate of a member, with other ports and without the membership store.</summary>
+    /// <summary>The test hub borrows the host and the certificate of a member, with other ports.</summary>
     private static async Task FollowTestRestoreAsync(HostRun run, Host stray, string backup)
     {
         var (cluster, host, data) = (run.Cluster, run.Cluster.Hubs[^1], $"{backup}.restored");
         (await cluster.QsAsync([], ["restore", "--accept-loss", backup, data], run.Stop)).Success();
         await Task.WhenAll(host.Service.StopAsync(), stray.Service.StopAsync());
         var (ofHost, ofStray) = (host.Settings.ToList(), stray.Settings.ToList());
-        host.Settings.Remove(HostCluster.StoreSetting);
         host.Settings["Quicksilver__DataDirectory"] = data;
         host.Settings["Quicksilver__Hub__Members"] = $"{host.Name}={host.Address}:{Host.RaftPort + 100}";
         host.Settings["Quicksilver__Ports__Gateway"] = $"{TestGatewayPort}";

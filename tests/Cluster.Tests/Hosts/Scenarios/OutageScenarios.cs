@@ -2,14 +2,15 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>
 /// Goal: a node serves its disk whatever else is down, and no fault of the network ends a process.
-/// Method: long cuts, and restarts without hub or store, on a cluster of hosts under load.
+/// Method: long cuts, and restarts of a whole hub or region, on a cluster of hosts under load.
 /// </summary>
-public abstract class OutageScenarios(bool withStore) : HostTest(withStore)
+[Collection(Alone.Name)]
+public sealed class OutageScenarios : HostTest
 {
     [Fact(Explicit = true)]
-    public Task Region_serves_its_disk_after_a_restart_without_hub_and_store() => RunAsync(async run =>
+    public Task Region_serves_its_disk_after_a_restart_without_the_hub() => RunAsync(async run =>
     {
-        await run.InjectAsync(new Cut("eu", "hub store"));
+        await run.InjectAsync(new Cut("eu", "hub"));
         await RestartAsync(run, "eu");
         await Availability.LocalReadsAsync(run.Load.At(run.Find("eu")), Limits.Start, Stop);
         await run.HoldAsync(TimeSpan.FromSeconds(10));
@@ -17,17 +18,13 @@ public abstract class OutageScenarios(bool withStore) : HostTest(withStore)
     });
 
     [Fact(Explicit = true)]
-    public Task Hub_takes_writes_after_a_restart_without_store() => RunAsync(async run =>
+    public Task Hub_takes_writes_after_a_restart_of_all_members() => RunAsync(async run =>
     {
-        await run.InjectAsync(new Kill("store"));
         await RestartAsync(run, "hub");
         await run.ExpectAsync("The hub takes writes", Availability.WritesAsync(run.Load.Clients, Limits.Start, Stop));
         await run.ExpectAsync(
-            "qs status reports a store that is down, and no other problem",
-            StatusCheck.UntilAsync(
-                run, "mention the store only",
-                status => status.Errors.Contains("store", StringComparison.Ordinal) == HasStore
-                    && !status.Errors.Contains("refused", StringComparison.OrdinalIgnoreCase)));
+            "qs status reports no member as unreachable",
+            StatusCheck.UntilAsync(run, "mention no refusal", status => !status.Errors.Contains("refused", StringComparison.OrdinalIgnoreCase)));
         await run.HealAndSettleAsync();
     });
 
@@ -40,21 +37,18 @@ public abstract class OutageScenarios(bool withStore) : HostTest(withStore)
     });
 
     [Fact(Explicit = true)]
-    public Task Members_keep_running_when_the_old_leader_and_the_store_return() => RunAsync(async run =>
+    public Task Members_keep_running_when_the_old_leader_returns() => RunAsync(async run =>
     {
-        await run.InjectAsync(Cut.Drop("leader"), Cut.Drop("store"));
+        await run.InjectAsync(Cut.Drop("leader"));
         await run.HoldAsync(TimeSpan.FromSeconds(45));
         await run.HealAndSettleAsync();
-
-        // Suspicions from the time of the cut reach the store only now.
-        await run.HoldAsync(TimeSpan.FromSeconds(15));
     });
 
     [Fact(Explicit = true)]
     public Task Regions_leave_a_member_that_has_no_leader() => RunAsync(async run =>
     {
         var cluster = run.Cluster;
-        await run.InjectAsync(new Cut("hub-0", "hub store"));
+        await run.InjectAsync(new Cut("hub-0", "hub"));
         var start = TimeProvider.System.GetTimestamp();
         await Convergence.WaitAsync(run, [.. cluster.Nodes.Where(node => node.Name != "hub-0")]);
         await Availability.WritesAsync(run.Load.At(cluster.Replicas), Limits.Write, Stop);
@@ -86,10 +80,4 @@ public abstract class OutageScenarios(bool withStore) : HostTest(withStore)
         await kill.HealAsync(run);
         run.Journal.Say($"restarted [{hosts}]");
     }
-
-    [Collection(Alone.Name)]
-    public sealed class WithStore() : OutageScenarios(withStore: true);
-
-    [Collection(Alone.Name)]
-    public sealed class WithoutStore() : OutageScenarios(withStore: false);
 }

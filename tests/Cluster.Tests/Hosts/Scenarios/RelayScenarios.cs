@@ -5,11 +5,11 @@ using Quicksilver.Testing.Hosts;
 namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>
-/// Goal: a region without a membership store pulls over the WAN once, and another node takes over within 10 s if its relay fails.
+/// Goal: a region pulls over the WAN once, and another node takes over within 10 s if its relay fails.
 /// Method: a hub and three replicas on hosts that all start at once, under load; the metrics of the nodes count sessions and bytes.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class RelayScenarios() : HostTest(withStore: false)
+public sealed class RelayScenarios : HostTest
 {
     private static readonly string[] Names = ["hub-0", "eu-0", "eu-1", "eu-2"];
 

@@ -6,7 +6,8 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Goal: a restore drops only the writes after its backup, whatever the members from before it do, and sessions continue across it.
 /// Method: restores on a cluster of hosts under load.
 /// </summary>
-public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
+[Collection(Alone.Name)]
+public sealed class RestoreScenarios : HostTest
 {
     /// <summary>Long enough for regions and clients to fail over to another member.</summary>
     private static readonly TimeSpan Failover = TimeSpan.FromSeconds(20);
@@ -112,10 +113,4 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
 
         await run.SettleAsync();
     });
-
-    [Collection(Alone.Name)]
-    public sealed class WithStore() : RestoreScenarios(withStore: true);
-
-    [Collection(Alone.Name)]
-    public sealed class WithoutStore() : RestoreScenarios(withStore: false);
 }

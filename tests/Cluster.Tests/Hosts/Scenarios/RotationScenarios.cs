@@ -8,7 +8,7 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Method: the steps of the manual on a cluster of hosts under load, while a thief calls each node with the old files over open connections.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class RotationScenarios() : HostTest(withStore: false)
+public sealed class RotationScenarios : HostTest
 {
     /// <summary>Nodes and clients use replaced files within this time.</summary>
     private static readonly TimeSpan Reload = TimeSpan.FromSeconds(5);

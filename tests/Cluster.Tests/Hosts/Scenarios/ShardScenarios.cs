@@ -8,7 +8,7 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Method: a hub of one, and six owners with two copies, each on a tmpfs of 1 GiB, with 1.5 GiB of random values. Needs 6 GiB of memory for those.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class ShardScenarios() : HostTest(withStore: true)
+public sealed class ShardScenarios : HostTest
 {
     /// <summary>An owner has half of this in values. Much less would not do: the two logs take up to 300 MiB while values arrive, whatever the size of the disk.</summary>
     private const long DiskBytes = 1L << 30;
@@ -27,7 +27,7 @@ public sealed class ShardScenarios() : HostTest(withStore: true)
             await disks.ReportAsync(region);
 
             // eu-0 is the relay, if there is one. The node that has left is not needed either.
-            await run.InjectAsync(new Cut("eu", "hub store"), new Kill("eu-0 eu-1"));
+            await run.InjectAsync(new Cut("eu", "hub"), new Kill("eu-0 eu-1"));
             await region.ReadAllAsync();
             await run.HealAsync();
 

@@ -7,9 +7,10 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Goal: <c>qs status</c> and the dashboard report what is wrong, and nothing else. Method: faults on a cluster of hosts under load, held
 /// until the cluster has had the time to forget a node.
 /// </summary>
-public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
+[Collection(Alone.Name)]
+public sealed class StatusScenarios : HostTest
 {
-    /// <summary>Longer than Orleans needs to declare a silo dead.</summary>
+    /// <summary>Several times as long as a link needs to notice that a node is gone.</summary>
     private static readonly TimeSpan Forgotten = TimeSpan.FromSeconds(25);
 
     [Fact(Explicit = true)]
@@ -23,24 +24,13 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
         // No node can tell the old members of the restore. Only the operator reaches both hubs.
         var old = cluster.Hubs.Skip(1).ToList();
         await run.InjectAsync(new Cut("hub-1 hub-2", "hub-0 eu us"));
-        UseDatabase(",defaultDatabase=1");
         await Restore.StartOldMembersAsync(run);
         await cluster.ReadyAsync(old, Stop);
-        UseDatabase("");
         var status = await StatusCheck.AskAsync(run);
         Assert.True(status.Code != 0 && Regex.IsMatch(status.Errors, "histor|restore"), $"Two hubs commit, and {status}");
         await run.HealAsync();
         await Restore.RestartedAsync(run, old);
         await run.SettleAsync();
-
-        // Nor can the store: for this one start they have a table of their own.
-        void UseDatabase(string option)
-        {
-            foreach (var hub in old.Where(_ => HasStore))
-            {
-                hub.Settings[HostCluster.StoreSetting] = cluster.Hubs[0].Settings[HostCluster.StoreSetting] + option;
-            }
-        }
     });
 
     [Fact(Explicit = true)]
@@ -108,7 +98,7 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
     {
         await using var dashboard = await DashboardProcess.StartAsync(run);
         var seen = new List<(TimeSpan After, DashboardProcess.Overview Overview)>();
-        await run.InjectAsync(new Cut(member, "hub store"));
+        await run.InjectAsync(new Cut(member, "hub"));
         await run.HoldAsync(Limits.Status + Forgotten, async after => seen.Add((after, await dashboard.ReadAsync(Stop))));
         seen.Add((TimeSpan.MaxValue, await dashboard.ReadAsync(Stop)));
 
@@ -124,10 +114,4 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
         void Never(string name, List<DashboardProcess.Overview> overviews, Predicate<DashboardProcess.Overview> isWrong) =>
             run.Expect(!overviews.Exists(isWrong), name, overviews.Find(isWrong));
     });
-
-    [Collection(Alone.Name)]
-    public sealed class WithStore() : StatusScenarios(withStore: true);
-
-    [Collection(Alone.Name)]
-    public sealed class WithoutStore() : StatusScenarios(withStore: false);
 }
