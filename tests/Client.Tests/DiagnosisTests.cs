@@ -10,12 +10,12 @@ public sealed class DiagnosisTests
 
     private static NodeStatus Hub(int i, RaftRole role = RaftRole.Follower) => new(
         NodeId.Parse($"hub-{i}"), NodeRole.Hub, RegionName.Parse("hub"), $"127.0.0.1:{i}", new(1, 1), new(LogId.Main, new(1, 1), new(5)), default, role, new(1), 0,
-        TimeSpan.Zero, role == RaftRole.Leader ? "leading" : "following", [], [], 0, "0.1.0", TimeSpan.FromHours(1), 100L << 30, 0, 0, s_members, [], new(1));
+        TimeSpan.Zero, role == RaftRole.Leader ? "leading" : "following", [], [], 0, "0.1.0", TimeSpan.FromHours(1), 100L << 30, 0, 0, s_members, [], new(1))@@1@@    {@@1@@        Condition = role == RaftRole.Leader ? NodeCondition.Leading : NodeCondition.Following,@@1@@    };
 
     private static NodeStatus Replica(string name) => Hub(0) with
     {
         Node = NodeId.Parse(name), Role = NodeRole.Replica, RaftRole = RaftRole.None, State = "pulling", Members = [], Lag = TimeSpan.FromSeconds(1),
-        Gateway = $"{name}:1",
+        Gateway = $"{name}:1", Condition = NodeCondition.Pulling,
     };
 
     private static readonly NodeStatus[] s_healthy = [Hub(0, RaftRole.Leader), Hub(1), Hub(2), Replica("eu-0"), Replica("us-0")];
@@ -108,17 +108,17 @@ public sealed class DiagnosisTests
             Problems(s_healthy.Select(node => node.Role == NodeRole.Hub ? node with { Members = two } : node)));
         foreach (var (changed, said) in new (Func<NodeStatus, NodeStatus>, string)[]
         {
-            (node => node with { State = "stopped (Diverged): why" }, "eu-0 is stopped (Diverged): why"),
-            (node => node with { State = "storage failed: why" }, "eu-0 has stopped (storage failed: why). Free or replace its disk, then restart it."),
-            (node => node with { State = "corrupted, repair this member: why" }, "eu-0 is corrupted, repair this member: why"),
-            (node => node with { State = "disconnected: why" }, "eu-0 does not replicate (disconnected: why)"),
-            (node => node with { State = "retrying: why" }, "eu-0 does not replicate (retrying: why)"),
+            (node => node with { Condition = NodeCondition.Stopped, State = "stopped (Diverged): why" }, "eu-0 is stopped (Diverged): why"),
+            (node => node with { Condition = NodeCondition.StorageFailed, State = "storage failed: why" }, "eu-0 has stopped (storage failed: why). Free or replace its disk, then restart it."),
+            (node => node with { Condition = NodeCondition.Corrupted, State = "corrupted, repair this member: why" }, "eu-0 is corrupted, repair this member: why"),
+            (node => node with { Condition = NodeCondition.Disconnected, State = "disconnected: why" }, "eu-0 does not replicate (disconnected: why)"),
+            (node => node with { Condition = NodeCondition.Retrying, State = "retrying: why" }, "eu-0 does not replicate (retrying: why)"),
             (node => node with { Lag = TimeSpan.FromSeconds(70), LagRevisions = 7 }, "eu-0 lags: last caught up 70 s ago, 7 revisions"),
             (node => node with { FreeBytes = 100L << 20 }, "eu-0 has 100 MiB of free disk space."),
-            (node => node with { State = "disconnected: why", Cluster = default }, "eu-0 does not replicate (disconnected: why). It has no data, and serves no"),
+            (node => node with { Condition = NodeCondition.Disconnected, State = "disconnected: why", Cluster = default }, "eu-0 does not replicate (disconnected: why). It has no data, and serves no"),
             (node => node with { Cluster = default, NotReady = "why" }, "eu-0 has no data yet, and serves no reads"),
             (node => node with { NotReady = "why" }, "eu-0 is not ready: why."),
-            (node => node with { State = "disk nearly full: why", FreeBytes = 1 }, "eu-0 takes no new data"),
+            (node => node with { Condition = NodeCondition.DiskFull, State = "disk nearly full: why", FreeBytes = 1 }, "eu-0 takes no new data"),
             (node => node with { ClockSkew = TimeSpan.FromMinutes(-5) }, "The hub's time is 5 min behind the clock of eu-0."),
             (node => node with { Uptime = TimeSpan.FromSeconds(12) }, "eu-0 started 12 s ago."),
             (node => node with { Cluster = new(2, 2) }, "eu-0 and hub-0 belong to different clusters."),
@@ -213,19 +213,18 @@ public sealed class DiagnosisTests
     public void A_problem_has_no_stack_trace(string message, string expected) => Assert.Equal(expected, Diagnosis.InShort(message));
 
     [Fact]
-    public void A_node_is_known_by_values_and_one_of_an_older_build_by_its_sentence()
+    public void The_level_of_a_node_follows_from_its_condition()
     {
         foreach (var (node, condition, level) in new[]
         {
             (Hub(0, RaftRole.Leader), NodeCondition.Leading, HealthLevel.Ok),
-            (Hub(1) with { State = "no leader" }, NodeCondition.NoLeader, HealthLevel.Attention),
-            (Hub(1) with { State = "corrupted, repair this member: why" }, NodeCondition.Corrupted, HealthLevel.Failed),
-            (Replica("eu-0") with { State = "disconnected: why" }, NodeCondition.Disconnected, HealthLevel.Attention),
-            (Replica("eu-0") with { State = "disk nearly full: why" }, NodeCondition.DiskFull, HealthLevel.Attention),
+            (Hub(1), NodeCondition.NoLeader, HealthLevel.Attention),
+            (Hub(1), NodeCondition.Corrupted, HealthLevel.Failed),
+            (Replica("eu-0"), NodeCondition.Disconnected, HealthLevel.Attention),
+            (Replica("eu-0"), NodeCondition.DiskFull, HealthLevel.Attention),
         })
         {
-            Assert.Equal((condition, level), (node.GetCondition(), node.GetLevel()));
-            Assert.Equal((condition, level), ((node with { State = "something else", Condition = condition }).GetCondition(), node.GetLevel()));
+            Assert.Equal(level, (node with { State = "any words", Condition = condition }).GetLevel());
         }
     }
 }

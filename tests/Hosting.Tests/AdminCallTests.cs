@@ -119,8 +119,6 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
         var busy = await Assert.ThrowsAsync<QuicksilverException>(() => OpenAsync(2));
         Assert.Equal((QuicksilverErrorCode.Unavailable, ErrorReasons.BusyWithBackup), (busy.Code, busy.Reasons));
         Assert.Equal("BusyWithBackup", ((Grpc.Core.RpcException)busy.InnerException!).Trailers.GetValue(ReasonNames.Header));
-        Assert.Equal(busy.Reasons, KnownTexts.ReasonsOfRefusal(ErrorReasons.None, busy.Message));
-        Assert.Matches(ReleasedTexts.BusyWithBackup, busy.Message);
         await source.Close(first.Session);
         Assert.Equal(SnapshotStatus.Ok, (await OpenAsync(2)).Status);
     }

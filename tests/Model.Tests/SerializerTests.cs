@@ -44,7 +44,7 @@ public sealed class SerializerTests : IDisposable
         CommitOutcome.Committed(new(5)), CommitOutcome.Unchanged(new(6)), CommitOutcome.ConditionFailed(3, new(7)), CommitOutcome.OperationIdReused,
         CommitOutcome.Expired, CommitOutcome.FromFuture, CommitOutcome.KeyspaceNotFound, CommitOutcome.KeyspaceExists(new(8)),
         CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.UploadAgain,
-        CommitOutcome.Guarded("no") with { StatedReasons = ErrorReasons.Overridable | ErrorReasons.DeletesGuard },
+        CommitOutcome.Guarded("no") with { Reasons = ErrorReasons.Overridable | ErrorReasons.DeletesGuard },
         new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"]) { Newest = Position.History, IsBackedUp = true, AcceptsStubs = true, RestoreProof = Proof },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain) { Roster = "nodes" },
         new SourceDescription(Node, Cluster, Position, new(4), TimeSpan.FromSeconds(3), [Node]), new SourceDescription(Node, Cluster, Position, new(4), null, []),

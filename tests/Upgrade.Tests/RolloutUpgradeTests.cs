@@ -14,8 +14,10 @@ public sealed class RolloutUpgradeTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact(Explicit = true)]
-    public async Task A_good_change_arrives_a_bad_one_stops_and_a_revert_ends_an_old_hold()
+    [Theory(Explicit = true)]
+    [InlineData("hub-0", "eu-0")]
+    [InlineData("eu-0", "hub-0")]
+    public async Task A_good_change_arrives_a_bad_one_stops_and_a_revert_ends_an_old_hold(string first, string second)
     {
         using var build = new ReleasedBuild(Releases.Last);
         HashSet<string> upgraded = [];
@@ -37,8 +39,8 @@ public sealed class RolloutUpgradeTests
         await PutAsync("good.next", "on");
         await ReachAsync("good", RolloutPhase.Baking);
 
-        // The new hub judges by the counts of the old region first.
-        foreach (var replaced in new[] { "hub-0", "eu-0" })
+        // After the first step, the hub judges by the counts of a region of the other build.
+        foreach (var replaced in new[] { first, second })
         {
             await cluster.Nodes.StopAsync(replaced, Stop);
             upgraded.Add(replaced);

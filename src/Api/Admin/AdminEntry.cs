@@ -66,7 +66,7 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
             var stated = ReasonNames.FromHeader<ErrorReasons>(e.Trailers.GetValue(ReasonNames.Header));
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, message, inner: e)
             {
-                Reasons = KnownTexts.ReasonsOfRefusal(stated, message),
+                Reasons = stated,
             };
         }
     }

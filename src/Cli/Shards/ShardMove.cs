@@ -149,7 +149,7 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
         }
     }
 
-    private static bool IsLowOnDisk(NodeStatus node) => ShardCensus.GetsTable(node) && node.GetCondition() == NodeCondition.DiskFull;
+    private static bool IsLowOnDisk(NodeStatus node) => ShardCensus.GetsTable(node) && node.Condition == NodeCondition.DiskFull;
 
     private static List<ShardWait> LeftOut(ShardPlan plan, ShardRow row, IReadOnlyList<NodeStatus> nodes) =>
     [
@@ -189,8 +189,8 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
 
     /// <summary>True if the node has the row, or will get it without an operator.</summary>
     private static bool Follows(NodeStatus node, ShardRow row) => ShardCensus.GetsTable(node)
-        && node.GetCondition() is not (NodeCondition.StorageFailed or NodeCondition.Corrupted)
-        && (Has(node, row) || node.GetCondition() is not (NodeCondition.Paused or NodeCondition.Stopped or NodeCondition.Disconnected or NodeCondition.DiskFull));
+        && node.Condition is not (NodeCondition.StorageFailed or NodeCondition.Corrupted)
+        && (Has(node, row) || node.Condition is not (NodeCondition.Paused or NodeCondition.Stopped or NodeCondition.Disconnected or NodeCondition.DiskFull));
 
     private static string StateOf(NodeStatus node, ShardRow row) =>
         !Has(node, row) ? $"does not have the table yet ({node.State})"

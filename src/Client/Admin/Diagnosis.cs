@@ -257,7 +257,7 @@ internal static class Diagnosis
         var missesWrites = WriteReach.Misses(node, nodes);
         (int Rank, Problem Problem) Explain(ProblemKind kind, int rank, string text, string help, string? command = null) =>
             (rank, Say(kind, rank, text, help, command).Problem with { StopsWrites = missesWrites });
-        var condition = node.GetCondition();
+        var condition = node.Condition;
         var isEmpty = node.Cluster.IsNone;
         var reads = isEmpty ? "It has no data, and serves no reads." : "It still serves reads.";
         if (RevocationDiagnosis.OfRunning(node, nodes) is { } revoked)

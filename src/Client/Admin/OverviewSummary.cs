@@ -18,21 +18,6 @@ internal static class OverviewSummary
     /// <summary>An idle replica is level about every 3 s. One that lacks revisions for longer is not level.</summary>
     private static readonly TimeSpan Level = TimeSpan.FromSeconds(4);
 
-    /// <summary>Of what an inspection found.</summary>
-    public static Overview Of(Inspection inspection, double writesPerSecond)
-    {
-        var regionOf = inspection.Nodes.DistinctBy(node => node.Node).ToDictionary(node => node.Node, node => node.Region);
-        var hubs = inspection.Nodes.Where(node => node.Role == NodeRole.Hub).ToList();
-        var regions =
-            from node in inspection.Nodes
-            where node.Role == NodeRole.Replica
-            group node by node.Region into region
-            let sources = region.Select(node => node.Path is [var source, ..] && regionOf.TryGetValue(source, out var place) && place != region.Key ? place : (RegionName?)null)
-            select OfRegion(region.Key, [.. region], [], sources.FirstOrDefault(source => source is not null));
-        var newest = inspection.Nodes.MaxBy(node => node.Position.Revision.Value)!;
-        return Assemble(new(newest.Cluster, newest.Position, default, null), hubs.Count > 0 ? OfHub(hubs, writesPerSecond) : null, TimeSpan.Zero, regions);
-    }
-
     /// <summary>Puts an overview in order.</summary>
     public static Overview Assemble(AnswerContext context, HubOverview? hub, TimeSpan hubAge, IEnumerable<RegionOverview> regions)
     {
@@ -84,7 +69,7 @@ internal static class OverviewSummary
 
     private static string StateOf(IReadOnlyList<NodeStatus> nodes, bool isFailed, TimeSpan? lag, long? behind)
     {
-        var conditions = nodes.Select(node => node.GetCondition()).ToList();
+        var conditions = nodes.Select(node => node.Condition).ToList();
         if (isFailed)
         {
             return conditions.Contains(NodeCondition.Corrupted) ? "corrupted" : conditions.Contains(NodeCondition.StorageFailed) ? "storage failed" : "stopped";

@@ -14,7 +14,7 @@ internal static class WriteReach
     /// <param name="nodes">All that are known, so that a paused node further upstream can explain a lag.</param>
     public static bool Misses(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
     {
-        var condition = node.GetCondition();
+        var condition = node.Condition;
         if (condition is NodeCondition.Stopped or NodeCondition.StorageFailed or NodeCondition.Corrupted
             || (condition == NodeCondition.DiskFull && node.RaftRole != RaftRole.Follower)
             || node.RaftRole == RaftRole.Candidate || node.Restore is not null || node.CannotForward is not null

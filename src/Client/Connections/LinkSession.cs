@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -28,15 +29,6 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// <summary>The grain types behind the gateway, each with true if all silos there have it; null if there is no gateway.</summary>
     internal Func<IReadOnlyDictionary<string, bool>>? GrainTypes { get; init; }
 
-    /// <summary>
-    /// What gathers how the cluster is; null as long as one of its nodes is of an older build, which would write an error into its log each time that it
-    /// is asked for that.
-    /// </summary>
-    internal IOverviewGrain? FindOverview() => Has(IOverviewGrain.Type) ? Grains.GetGrain<IOverviewGrain>(0) : null;
-
-    /// <summary>What takes the reports of readers; null as for <see cref="FindOverview"/>.</summary>
-    internal IReportGrain? FindReports() => Has(IReportGrain.Type) ? Grains.GetGrain<IReportGrain>(0) : null;
-
     /// <summary>What judges the people at a dashboard; null as for <see cref="FindOverview"/>.</summary>
     internal IIdentityGrain? FindIdentity() => Has(IIdentityGrain.Type) ? Grains.GetGrain<IIdentityGrain>(0) : null;
 
@@ -47,6 +39,10 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     internal bool Has(string grainType) => GrainTypes?.Invoke().GetValueOrDefault(grainType) == true;
 
     internal bool HasAnywhere(string grainType) => GrainTypes?.Invoke().ContainsKey(grainType) == true;
+
+    /// <summary>Asks the node whether it is ready. Not for a node in this process.</summary>
+    internal Task<NodeHealth> AskHealthAsync() =>
+        Node is GrpcCalls calls ? calls.HealthAsync() : Grains.GetGrain<IClusterGrain>(0).Health().AsTask();
 
     /// <inheritdoc/>
     public override string ToString() => Gateway;

@@ -111,12 +111,12 @@ internal static class Wire
     public static Outcome ToWire(this CommitOutcome outcome) => new()
     {
         Kind = (uint)outcome.Kind, Revision = outcome.Revision.Value, Index = outcome.Index, Problem = outcome.Problem ?? "",
-        Reasons = (uint)outcome.StatedReasons,
+        Reasons = (uint)outcome.Reasons,
     };
 
     public static CommitOutcome ToOutcome(this Outcome outcome) =>
         CommitOutcome.Of((CommitKind)(byte)outcome.Kind, new(outcome.Revision), outcome.Index, outcome.Problem.ToProblem()) with
         {
-            StatedReasons = (ErrorReasons)(ushort)outcome.Reasons,
+            Reasons = (ErrorReasons)(ushort)outcome.Reasons,
         };
 }

@@ -4,7 +4,6 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// The only file that searches the product's own messages; MessageSearchTests checks that. New code decides by a typed reason instead.
-/// The texts of other nodes are spelled out here, because they are those of released versions, whatever today's code says.
 /// See docs/internals/design/reasons.md.
 /// </summary>
 internal static class KnownTexts
@@ -16,44 +15,9 @@ internal static class KnownTexts
     private const string OverrideLacks = " does not have";
     private const string NothingChanged = "Nothing was changed";
 
-    private static readonly (string Beginning, string Condition)[] s_states =
-    [
-        ("leading", "Leading"), ("following", "Following"), ("no leader", "NoLeader"), ("pulling", "Pulling"),
-        ("bootstrapping", "Bootstrapping"), ("connecting", "Connecting"), ("retrying", "Retrying"), ("disconnected", "Disconnected"),
-        ("paused", "Paused"), ("stopped", "Stopped"), ("disk nearly full", "DiskFull"), ("storage failed", "StorageFailed"),
-        ("corrupted", "Corrupted"), ("fenced", "Fenced"),
-    ];
+    // Texts that may have no typed reason.
 
-    // Answers that have no typed reason, because an older node has made them or has passed them on.
-
-    /// <summary>The reasons of a write that the hub has denied.</summary>
-    public static ErrorReasons ReasonsOfDenial(string problem)
-    {
-        if (problem.StartsWith("Keys of '", Ordinal) && problem.EndsWith(" and role/NAME.", Ordinal))
-        {
-            return ErrorReasons.UnknownAccessRow;
-        }
-
-        // The middle of the text quotes keys, which can contain any words.
-        if (problem.Split('\'', 5) is not ["The guard ", var guard, " of keyspace ", _, var rest])
-        {
-            return ErrorReasons.None;
-        }
-
-        return (rest.EndsWith(OverrideLacks, Ordinal) ? ErrorReasons.OverrideDenied : ErrorReasons.Overridable)
-            | (guard == "deletes" ? ErrorReasons.DeletesGuard : ErrorReasons.None)
-            | (rest.StartsWith(" refuses this: to judge it takes too much work", Ordinal) ? ErrorReasons.TooMuchWork : ErrorReasons.None);
-    }
-
-    /// <summary>The reasons of a refused backup or join: the stated ones, or else those that its message shows.</summary>
-    public static ErrorReasons ReasonsOfRefusal(ErrorReasons stated, string message) => stated switch
-    {
-        ErrorReasons.None when message.Contains(" is busy with another backup", Ordinal) => ErrorReasons.BusyWithBackup,
-        ErrorReasons.None when message.StartsWith("The key of this machine is revoked", Ordinal) => ErrorReasons.RevokedKey,
-        _ => stated,
-    };
-
-    /// <summary>The reasons of a reader's problem: the stated ones, or else those that its text shows.</summary>
+    /// <summary>The reasons of a reader's problem: the stated ones, or else those that its text shows, as with other programs.</summary>
     public static ReaderReasons ReasonsOfReader(ReaderReasons stated, string problem)
     {
         if (stated != ReaderReasons.None || problem.Length == 0)
@@ -70,17 +34,11 @@ internal static class KnownTexts
         return problem.EndsWith(" It is still catching up.", Ordinal) ? reasons | ReaderReasons.CatchingUp : reasons;
     }
 
-    /// <summary>The name of the NodeCondition that the state of a node of version 0.1 means; null if it is unknown.</summary>
-    public static string? ConditionOf(string state) => Array.Find(s_states, one => state.StartsWith(one.Beginning, Ordinal)).Condition;
-
-    /// <summary>True if the gate has held a rollout. A state of version 0.3 has no other sign of that.</summary>
+    /// <summary>True if the gate has held a rollout. A stored state may have no other sign of that.</summary>
     public static bool IsHoldOfGate(string reason) =>
         reason.Contains(" failed in region ", Ordinal) || reason.StartsWith("it has waited", Ordinal);
 
-    /// <summary>Versions 0.3 and 0.4 refuse the newer fields of a reader's report in this way.</summary>
-    public static bool IsUnknownField(string message) => message.Contains("a field that does not belong", Ordinal);
-
-    // Answers that are one line of text in every version: the readiness over HTTP, and the step of a starting node.
+    // Answers that are one line of text: the readiness over HTTP, and the step of a starting node.
 
     public static bool AwaitsMove(string? readiness) => readiness?.Contains("'qs hub move", Ordinal) == true;
 

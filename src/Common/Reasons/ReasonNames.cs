@@ -3,7 +3,7 @@ namespace Quicksilver.Model;
 /// <summary>Reasons as lists of names, for JSON and headers. A reason of a later version is left out in both directions.</summary>
 internal static class ReasonNames
 {
-    /// <summary>The trailer of a gRPC error, and the header of a reader's report. Older nodes would refuse a field in its body.</summary>
+    /// <summary>The trailer of a gRPC error, and the header of a reader's report.</summary>
     public const string Header = "quicksilver-reasons";
 
     public static IEnumerable<string> Of<T>(T reasons)

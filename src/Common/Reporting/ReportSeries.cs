@@ -69,7 +69,7 @@ internal sealed class ReportSeries(ReaderParts first, TimeSpan period, TimeProvi
 
         if (delivery == ReportDelivery.Refused && _acceptedBy is null && parts.All.Count() == 1)
         {
-            // Most likely a node of an older version.
+            // The node or a proxy refuses all reports of this reader, so a quick retry would not help.
             return (period * 6, period * 6);
         }
 

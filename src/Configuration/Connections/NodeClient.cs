@@ -37,7 +37,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     public Task<HttpResponseMessage> WatchAsync(string cursor, bool isSecond, CancellationToken stop) =>
         WatchAsync(plan.Name.Current, $"&cursor={Uri.EscapeDataString(cursor)}", isSecond, stop);
 
-    /// <summary>Asks whether an operator has paused the node. A node of version 0.5 or older does not tell.</summary>
+    /// <summary>Asks whether an operator has paused the node.</summary>
     public async Task<bool> IsPausedAsync(CancellationToken stop)
     {
         using var watch = await WatchAsync(plan.Name.Current, "", isSecond: false, stop).ConfigureAwait(false);
@@ -50,10 +50,10 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
             + (plan.Prefixes.Contains("") ? "" : string.Concat(plan.Prefixes.Distinct().Select(prefix => $"&prefix={Uri.EscapeDataString(prefix)}"))),
         "application/x-ndjson", stop, stream: isSecond ? WatchHeaders.Second : WatchHeaders.First, keyspace: keyspace);
 
-    /// <summary>The name of the node that answers a watch; null if it runs version 0.4 or older.</summary>
+    /// <summary>The name of the node that answers a watch; null if a proxy has removed the header.</summary>
     public static string? NodeOf(HttpResponseMessage watch) => watch.Headers.TryGetValues(WatchHeaders.Node, out var names) ? names.First() : null;
 
-    /// <summary>The region of the node that answers a watch; null if it runs version 0.5 or older.</summary>
+    /// <summary>The region of the node that answers a watch; null if a proxy has removed the header.</summary>
     public static string? RegionOf(HttpResponseMessage watch) =>
         watch.Headers.TryGetValues(WatchHeaders.Region, out var names) ? names.First() : null;
 
@@ -78,7 +78,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     }
 
     /// <summary>Returns whether the keyspace is to be loaded again, and which optional fields the node wants.</summary>
-    public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations, bool WantsDetails)> ReportAsync(
+    public async Task<(bool MustReload, bool IsRing, bool IsStaged)> ReportAsync(
         string json, ReaderReasons reasons, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
@@ -91,8 +91,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
         var root = answer.RootElement;
         bool Has(string field) => root.TryGetProperty(field, out _);
-        var wantsDetails = Has("listUnused") && Has("countRedirects");
-        return (root.GetProperty("reload").GetBoolean(), Has("countRequests"), Has("countOperations"), wantsDetails);
+        return (root.GetProperty("reload").GetBoolean(), Has("listUnused"), Has("countOperations"));
     }
 
     private async Task<HttpResponseMessage> SendAsync(

@@ -44,7 +44,7 @@ internal static partial class Log
     [LoggerMessage(13, LogLevel.Information, "Keyspace '{Keyspace}' is not loaded, because the connection string is none")]
     public static partial void NotConnected(this ILogger logger, string keyspace);
 
-    [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}, which may run an older version. {Cause}")]
+    [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}. {Cause}")]
     public static partial void CannotReport(this ILogger logger, string keyspace, Uri node, string cause);
 
     [LoggerMessage(15, LogLevel.Warning, "Cannot find the ring '{Ring}'; reading keyspace '{Keyspace}' until it exists again. If staging has ended, give this instance the name of the keyspace")]

@@ -22,10 +22,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     private long _openedAt;
     private long? _reloadedAt;
     private bool _isFailing;
-    private bool _isOldNode;
-    private bool _takesRequests = true;
-    private bool _takesOperations;
-    private bool _takesDetails;
+    private bool _wantsDetails;
     private bool _isLogged;
 
     /// <param name="reload">Makes the follower load the keyspace again.</param>
@@ -96,19 +93,10 @@ internal sealed class FollowerReports : IReportSource, IDisposable
                 || _plan.Time.GetElapsedTime(_openedAt) >= KeyspaceFollower.StreamLife)
             {
                 _client?.Dispose();
-                (_client, _openedAt, _isOldNode, _isFailing) = (_access.Open(node), _plan.Time.GetTimestamp(), false, false);
-                (_openedFor, _takesRequests) = (target, true);
+                (_client, _openedFor, _openedAt, _isFailing) = (_access.Open(node), target, _plan.Time.GetTimestamp(), false);
             }
 
-            if (_isOldNode && report.IsStarting)
-            {
-                // It would count the reader as healthy.
-                return ReportDelivery.Skipped;
-            }
-
-            (var mustReload, var wantsRequests, _takesOperations, _takesDetails) =
-                await _client.ReportAsync(ToJson(report), report.Reasons, limit).ConfigureAwait(false);
-            IsStaged = wantsRequests || _takesOperations;
+            (var mustReload, _wantsDetails, IsStaged) = await _client.ReportAsync(ToJson(report), report.Reasons, limit).ConfigureAwait(false);
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
             if (mustReload && !report.IsShutdown
@@ -119,24 +107,6 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             }
 
             return ReportDelivery.Accepted;
-        }
-        catch (RefusedException e) when (_takesDetails && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
-        {
-            // The report may have reached a node of version 0.6, which knows neither unused keys nor redirects.
-            _takesDetails = false;
-            return await SendAsync(target, report, limit).ConfigureAwait(false);
-        }
-        catch (RefusedException e) when (_takesOperations && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
-        {
-            // The report may have reached a node of version 0.5, which knows no operations.
-            _takesOperations = false;
-            return await SendAsync(target, report, limit).ConfigureAwait(false);
-        }
-        catch (RefusedException e) when (!_isOldNode && KnownTexts.IsUnknownField(e.Message))
-        {
-            // A node says this of the fields that it does not know. Version 0.4 lacks only those of requests.
-            (_isOldNode, _takesRequests) = (report.Requests.Total == 0 || !_takesRequests, false);
-            return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -161,28 +131,22 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         {
             ["id"] = report.Id, ["name"] = report.Name, ["cursor"] = report.Cursor, ["healthy"] = report.Problem is null,
             ["problem"] = report.Problem, ["shutdown"] = Flag(report.IsShutdown),
+            ["application"] = report.Application, ["prefixes"] = List(report.Prefixes), ["causes"] = List(report.Causes),
+            ["starting"] = Flag(report.IsStarting), ["crashed"] = Flag(report.IsCrashed),
         };
-        if (!_isOldNode)
-        {
-            fields["application"] = report.Application;
-            fields["prefixes"] = List(report.Prefixes);
-            fields["causes"] = List(report.Causes);
-            fields["starting"] = Flag(report.IsStarting);
-            fields["crashed"] = Flag(report.IsCrashed);
-        }
 
-        if (_takesRequests && report.Requests is { Total: > 0 } counted)
+        if (report.Requests is { Total: > 0 } counted)
         {
             (fields["requests"], fields["failedRequests"]) = (counted.Total, counted.Failed);
             (fields["recentRequests"], fields["recentFailedRequests"]) = (counted.Recent, counted.RecentFailed);
         }
 
-        if (_takesOperations && report.Operations.Length > 0)
+        if (IsStaged && report.Operations.Length > 0)
         {
             fields["operations"] = new JsonObject(report.Operations.Select(one => KeyValuePair.Create(one.Name, (JsonNode?)CountsOf(one))));
         }
 
-        if (_takesDetails && report.Unused.Length > 0)
+        if (_wantsDetails && report.Unused.Length > 0)
         {
             fields["unused"] = new JsonObject(report.Unused.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.DueAt)));
         }
@@ -190,7 +154,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();
     }
 
-    private JsonArray CountsOf(OperationFigures operation) => _takesDetails && operation.Redirects > 0
+    private JsonArray CountsOf(OperationFigures operation) => _wantsDetails && operation.Redirects > 0
         ? new(operation.Total, operation.Failed, operation.ClientErrors, operation.Redirects)
         : new(operation.Total, operation.Failed, operation.ClientErrors);
 

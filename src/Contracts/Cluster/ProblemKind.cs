@@ -3,7 +3,6 @@ namespace Quicksilver.Contracts;
 /// <summary>What a <see cref="Problem"/> is about. The numbers are on the wire, so kinds are only appended.</summary>
 internal enum ProblemKind : byte
 {
-    /// <summary>An older node has found the problem, or has passed it on.</summary>
     Unspecified = 0,
     HubUnreachable = 1,
     NoLeader = 2,

@@ -10,7 +10,7 @@ namespace Quicksilver.Hosting;
 /// runtime that every client needs. The other nodes of the hub or region also reach the node service and the copies of shards.
 /// <see cref="GatewayFrames"/> has made sure that the sender of a call is the client of its connection.
 /// </summary>
-internal sealed class ExternalCallerFilter(GatewayCallers callers, IServiceProvider services, NodeContext node) : IIncomingGrainCallFilter
+internal sealed class ExternalCallerFilter(GatewayCallers callers, IServiceProvider services) : IIncomingGrainCallFilter
 {
     private static readonly HashSet<string> RuntimeInterfaces =
     [
@@ -36,7 +36,6 @@ internal sealed class ExternalCallerFilter(GatewayCallers callers, IServiceProvi
             throw new UnauthorizedAccessException($"{type.Name} cannot be called from outside the cluster.");
         }
 
-        ReleasedCalls.Observe(context, source, node.Released);
         return typeof(IExternalContract).IsAssignableFrom(type) ? Gate.InvokeAsync(context, caller) : context.Invoke();
     }
 

@@ -74,7 +74,7 @@ internal sealed class NodePeers : IAsyncDisposable
             _exchange.Offer(peer.Grains, stop);
         }
 
-        if (upstream is not null && upstream.HasRoster())
+        if (upstream is not null)
         {
             _exchange.Offer(upstream.Grains, stop);
         }

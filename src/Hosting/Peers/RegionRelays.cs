@@ -91,7 +91,7 @@ internal sealed class RegionRelays(
     /// <param name="cluster">The one that this node belongs to, or is to join; none if that is not known.</param>
     internal static bool CanServe(NodeStatus status, Subscription wanted, ClusterUuid cluster) =>
         !status.Cluster.IsNone && (cluster.IsNone || status.Cluster == cluster) && Covers(status, wanted)
-        && status.GetCondition() is not (NodeCondition.Stopped or NodeCondition.Corrupted or NodeCondition.StorageFailed);
+        && status.Condition is not (NodeCondition.Stopped or NodeCondition.Corrupted or NodeCondition.StorageFailed);
 
     /// <summary>True if a neighbour has the history of one of these upstreams, because it replicates from that one now.</summary>
     /// <param name="isUninformed">
@@ -100,7 +100,7 @@ internal sealed class RegionRelays(
     internal static bool SpeaksFor(IEnumerable<string> upstreams, NodeStatus status, bool isUninformed)
     {
         string[] theirs = isUninformed ? status.Upstreams
-            : status.GetCondition() == NodeCondition.Pulling && status.Steering?.Source is { } linked ? [linked]
+            : status.Condition == NodeCondition.Pulling && status.Steering?.Source is { } linked ? [linked]
             : [];
         return upstreams.Select(Canonical).Intersect(theirs.Select(Canonical)).Any();
 

@@ -33,14 +33,10 @@ internal static class SigningMembers
     /// <summary>The message in the body of a refusal; null if it has none.</summary>
     public static string? DetailOf(byte[] problem) => FieldOf(problem, "detail")?.ToString();
 
-    /// <summary>The reasons in the body of a refusal, also in that of an older member.</summary>
-    public static ErrorReasons ReasonsOf(byte[] problem)
-    {
-        var stated = FieldOf(problem, "reasons") is { ValueKind: JsonValueKind.Array } names
-            ? ReasonNames.Parse<ErrorReasons>(names.EnumerateArray().Select(name => name.ToString()))
-            : ErrorReasons.None;
-        return KnownTexts.ReasonsOfRefusal(stated, DetailOf(problem) ?? "");
-    }
+    /// <summary>The reasons in the body of a refusal.</summary>
+    public static ErrorReasons ReasonsOf(byte[] problem) => FieldOf(problem, "reasons") is { ValueKind: JsonValueKind.Array } names
+        ? ReasonNames.Parse<ErrorReasons>(names.EnumerateArray().Select(name => name.ToString()))
+        : ErrorReasons.None;
 
     private static JsonElement? FieldOf(byte[] problem, string name)
     {

@@ -85,13 +85,8 @@ public readonly record struct CommitOutcome
     /// <summary>What is wrong with an invalid command, or why the hub takes none now, where it says so; null otherwise.</summary>
     [Id(3)] public string? Problem { get; }
 
-    /// <summary>The reasons that the hub has stated. An older node sends none, and drops those that it passes on.</summary>
-    [Id(4)] internal ErrorReasons StatedReasons { get; init; }
-
-    /// <summary>Why the write was denied, whichever versions the answer has passed.</summary>
-    internal ErrorReasons Reasons => this is { Kind: CommitKind.Denied, StatedReasons: ErrorReasons.None, Problem: { } problem }
-        ? KnownTexts.ReasonsOfDenial(problem)
-        : StatedReasons;
+    /// <summary>Why the hub has denied the write.</summary>
+    [Id(4)] internal ErrorReasons Reasons { get; init; }
 
     /// <summary>How long to wait before trying again when overloaded.</summary>
     public TimeSpan RetryAfter => TimeSpan.FromMilliseconds(Index);

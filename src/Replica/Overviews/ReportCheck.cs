@@ -46,15 +46,10 @@ internal static class ReportCheck
         var rings = (readers.Rings ?? []).Where(ring => ring is not null && KeyspaceName.TryParse(ring.Keyspace.Value, out _))
             .DistinctBy(ring => ring.Keyspace).Take(ReaderTally.MaxRings).Select(ring => ring with
             {
-                Healthy = Math.Max(0, ring.Healthy), QuietFor = Bound(ring.QuietFor),
-                Failures = ReaderTally.Bound(
-                    (ring.Failures ?? []).Where(one => one is not null).Select(one => one with { Age = Bound(one.Age) })),
-                Applications = ring.Applications?.Where(one => one is not null).Take(ApplicationTally.MaxApplications).Select(Clean)
-                    .ToArray(),
+                Applications = [.. (ring.Applications ?? []).Where(one => one is not null).Take(ApplicationTally.MaxApplications).Select(Clean)],
             }).ToArray();
         return new(rings, Bound(readers.CollectedFor), readers.IsComplete && rings.Length == readers.Rings?.Length)
         {
-            Stranded = CleanNames(readers.Stranded ?? [], ReaderTally.MaxRings),
             Operations = readers.Operations is { } operations ? OperationTally.Clean(operations) : null,
         };
     }

@@ -15,13 +15,14 @@ internal sealed class Reports(NodeContext node, Func<LinkSession?> upstream, Tim
     /// <inheritdoc/>
     public async ValueTask<ReportAnswer?> SendAsync(RegionOverview[]? regions)
     {
-        if (upstream() is not { } session || session.Hello.Region == node.Region || session.FindOverview() is not { } above)
+        if (upstream() is not { } session || session.Hello.Region == node.Region)
         {
             return null;
         }
 
         try
         {
+            var above = session.Grains.GetGrain<IOverviewGrain>(0);
             var answer = regions is null
                 ? above.Wanted()
                 : above.Report(new(node.Node, session.Hello.Node, node.Store.Progress.Cluster, regions));

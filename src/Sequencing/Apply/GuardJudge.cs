@@ -71,7 +71,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         if (!insists)
         {
             const string Advice = "If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)";
-            return CommitOutcome.Guarded($"{refusal}. {Advice}") with { StatedReasons = reasons | ErrorReasons.Overridable };
+            return CommitOutcome.Guarded($"{refusal}. {Advice}") with { Reasons = reasons | ErrorReasons.Overridable };
         }
 
         if (access.Find(principal, now)?.MayManage(rollouts.Current.RightsOf(keyspace.Name.Value)) != false)
@@ -80,7 +80,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         }
 
         var denial = RefusedOverride.Tell(refusal, PrincipalSet.Shown(Encoding.ASCII.GetString(principal)), keyspace.Name);
-        return CommitOutcome.Guarded(denial) with { StatedReasons = reasons | ErrorReasons.OverrideDenied };
+        return CommitOutcome.Guarded(denial) with { Reasons = reasons | ErrorReasons.OverrideDenied };
     }
 
     /// <summary>Null where a keyspace may be deleted; else the outcome.</summary>

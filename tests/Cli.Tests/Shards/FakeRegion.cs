@@ -35,7 +35,7 @@ internal sealed class FakeRegion : IShardCluster
         NodeId.Parse("hub-0"), NodeRole.Hub, RegionName.Parse("hub"), "hub-0:1", new(1, 1), new(LogId.Main, History, new(_revision)), default, RaftRole.Leader, new(1), 0,
         TimeSpan.Zero, "leading", [], [], 0, "0.2.0", TimeSpan.FromHours(1), 100L << 30, 0, 0, ["hub-0"], [], new(1))
     {
-        SupportedFeatureLevel = 4, Disk = new(40L << 30, 0, 0, 0, 0, 0, 0, null),
+        Condition = NodeCondition.Leading, SupportedFeatureLevel = 4, Disk = new(40L << 30, 0, 0, 0, 0, 0, 0, null),
     };
 
     private NodeStatus Replica(string name)
@@ -45,7 +45,7 @@ internal sealed class FakeRegion : IShardCluster
         return Hub with
         {
             Node = NodeId.Parse(name), Role = NodeRole.Replica, Region = Eu, Gateway = $"{name}:1", RaftRole = RaftRole.None, State = "pulling", Members = [],
-            Upstreams = ["hub-0:1"], Disk = null,
+            Condition = NodeCondition.Pulling, Upstreams = ["hub-0:1"], Disk = null,
             Shards = new(Row.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners[0].Count, owned, owned, true)
             {
                 IsMoving = Row.Table.Next is not null, Owners = [.. layout.Nodes], NextOwners = Row.Table.Next?.Nodes.ToArray(),

@@ -90,7 +90,7 @@ public sealed class ShardMoveTests
         {
             "unsettled" => Unsettled(node),
             "blocked" => node with { Shards = node.Shards! with { IsSettled = false, Problem = "it has no room" } },
-            "older table" => node with { State = "paused", Shards = node.Shards! with { Table = new(node.Shards.Table.Value - 1) } },
+            "older table" => node with { State = "paused", Condition = NodeCondition.Paused, Shards = node.Shards! with { Table = new(node.Shards.Table.Value - 1) } },
             "other history" => node with { Position = new(LogId.Main, new(2, 2), node.Position.Revision) },
             _ => null,
         };
@@ -138,7 +138,7 @@ public sealed class ShardMoveTests
         await ShardAsync();
         _region.Changes["eu-0"] = _region.Changes["eu-1"] = _ => null;
         Assert.Contains("eu-1 does not respond, and the move needs it", await RefusalAsync(new ShardRequest.Leave(Ids("eu-0"))), StringComparison.Ordinal);
-        _region.Changes["eu-4"] = node => node with { State = "paused", Shards = node.Shards! with { Table = new(1) } };
+        _region.Changes["eu-4"] = node => node with { State = "paused", Condition = NodeCondition.Paused, Shards = node.Shards! with { Table = new(1) } };
         await RunAsync(new ShardRequest.Replace(Ids("eu-0")[0], Ids("eu-3")[0]));
         _region.Changes["eu-4"] = Unsettled;
         Assert.StartsWith("eu-4 has checked", await WaitsAsync(new ShardRequest.Leave(Ids("eu-1"))), StringComparison.Ordinal);
@@ -175,9 +175,10 @@ public sealed class ShardMoveTests
     [Fact]
     public async Task Move_names_the_nodes_that_it_left_out_and_first_waits_for_one_that_is_low_on_disk()
     {
-        static NodeStatus Stuck(NodeStatus node, string state) => node with { State = state, Shards = node.Shards! with { Table = Revision.None } };
-        _region.Changes["eu-2"] = node => Stuck(node, "paused");
-        _region.Changes["eu-3"] = node => Stuck(node, "disk nearly full");
+        static NodeStatus Stuck(NodeStatus node, string state, NodeCondition condition) =>
+            node with { State = state, Condition = condition, Shards = node.Shards! with { Table = Revision.None } };
+        _region.Changes["eu-2"] = node => Stuck(node, "paused", NodeCondition.Paused);
+        _region.Changes["eu-3"] = node => Stuck(node, "disk nearly full", NodeCondition.DiskFull);
         _region.Changes["eu-4"] = _ => null;
         Assert.Equal("eu-3 does not have the table yet (disk nearly full)", await WaitsAsync(Set("eu-0,eu-1")));
 

@@ -42,7 +42,10 @@ internal sealed class StagedView : IClusterView
         [.. Enumerable.Range(0, Nodes).Select(i => new NodeStatus(
             NodeId.Parse($"{region}-{i}"), region == Hub ? NodeRole.Hub : NodeRole.Replica, region, $"10.0.{i}.1:30000", default, new(default, default, new(1_204_331)), default,
             region == Hub ? i == 0 ? RaftRole.Leader : RaftRole.Follower : RaftRole.None, new(3), 0, TimeSpan.FromSeconds(0.4), region == Hub ? "following" : "pulling", [], [], 1, "0.1.0",
-            TimeSpan.FromDays(4), 200L << 30, 0, 0, [], [NodeId.Parse("hub-0")], new(804_112)))],
+            TimeSpan.FromDays(4), 200L << 30, 0, 0, [], [NodeId.Parse("hub-0")], new(804_112))
+        {
+            Condition = region == Hub ? NodeCondition.Following : NodeCondition.Pulling,
+        })],
         []));
 
     public Task<NodeTrend> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => Task.FromResult<NodeTrend>(new(

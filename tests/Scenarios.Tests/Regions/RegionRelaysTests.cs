@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
@@ -16,7 +15,7 @@ public sealed class RegionRelaysTests
 
     private static readonly NodeStatus Healthy = new(
         NodeId.Parse("eu-0"), NodeRole.Replica, RegionName.Parse("eu"), "eu-0:1", Own, default, default, RaftRole.None, default, 0, null,
-        "pulling", [], [], 0, "", default, null, 0, 0, [], [], default);
+        "pulling", [], [], 0, "", default, null, 0, 0, [], [], default) { Condition = NodeCondition.Pulling };
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -78,7 +77,7 @@ public sealed class RegionRelaysTests
         await RestartAsync("eu-1", () => Directory.Delete(cluster.SettingsOf("eu-1").DataDirectory, recursive: true));
         await UntilAsync("eu-1", status => status.Chain == cluster["hub"].Status.Chain, "with the data of the hub");
 
-        static bool HasDiverged(NodeStatus status) => Regex.IsMatch(status.State, $@"{ReleasedTexts.Stopped} \(Diverged\)");
+        static bool HasDiverged(NodeStatus status) => status.State.StartsWith("stopped (Diverged)", StringComparison.Ordinal);
 
         Task UntilAsync(string node, Func<NodeStatus, bool> test, string what) =>
             Eventually.TrueAsync(() => test(cluster[node].Status), $"{node} {what}", Stop, found: () => cluster[node].Status.State);

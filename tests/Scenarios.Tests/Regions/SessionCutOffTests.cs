@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -49,7 +48,7 @@ public sealed class SessionCutOffTests(CuttableCluster cuttable)
                 Assert.Equal(QuicksilverErrorCode.NotYet, (await Assert.ThrowsAsync<QuicksilverException>(() => read)).Code);
             }
 
-            await Eventually.TrueAsync(() => Regex.IsMatch(cluster["eu"].Status.State, ReleasedTexts.Disconnected), "a region that knows that it is cut off", Stop);
+            await Eventually.TrueAsync(() => cluster["eu"].Status.Condition == Contracts.NodeCondition.Disconnected, "a region that knows that it is cut off", Stop);
         }
 
         // What it is asked to say all the same is the old state, and a session without its token gets that, too: planted, and found.

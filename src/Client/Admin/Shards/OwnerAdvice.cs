@@ -44,5 +44,5 @@ internal static class OwnerAdvice
     }
 
     private static bool CanOwn(NodeStatus node) =>
-        node is { Shards: not null, Keyspaces: null, NotReady: null } && node.GetCondition() == NodeCondition.Pulling;
+        node is { Shards: not null, Keyspaces: null, NotReady: null } && node.Condition == NodeCondition.Pulling;
 }

@@ -15,7 +15,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
     /// <summary>Shards of which no running node has all values. Owners that only cache have no copies to lose.</summary>
     public int WithoutCopy => Newest.IsCacheOnly ? 0 : Copies.Count(count => count == 0);
 
-    /// <summary>The owners of the current and the next layout that did not answer. Older nodes do not report their names.</summary>
+    /// <summary>The owners of the current and the next layout that did not answer.</summary>
     public IReadOnlyList<NodeId> AbsentOwners => [.. (Newest.Owners ?? []).Union(Newest.NextOwners ?? []).Except(Reached.Select(node => node.Node))];
 
     /// <summary>Of each sharded region.</summary>
@@ -32,7 +32,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
         }
 
         var copies = new int[newest.ShardCount];
-        foreach (var node in nodes.Where(node => node.GetCondition() != NodeCondition.StorageFailed))
+        foreach (var node in nodes.Where(node => node.Condition != NodeCondition.StorageFailed))
         {
             foreach (var shard in CompleteAt(node, newest))
             {
@@ -59,7 +59,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
     public static Subscription KeyspacesOf(NodeStatus node) =>
         Subscription.TryCreate(node.AllKeyspaces ?? node.Keyspaces, out var held, out _) ? held : Subscription.None;
 
-    /// <summary>False for a node of an older build, and for one that does not replicate the tables.</summary>
+    /// <summary>False for a node that does not replicate the tables.</summary>
     public static bool GetsTable(NodeStatus node) => node.Shards is not null && KeyspacesOf(node).Includes(ShardTable.Keyspace);
 
     /// <summary><c>owner</c> or <c>edge</c>; null for a node that keeps every value.</summary>
