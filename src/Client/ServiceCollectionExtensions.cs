@@ -10,11 +10,10 @@ namespace Quicksilver.Client;
 public static class ServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds <see cref="IQuicksilverClient"/> as a singleton. It connects in the background when it is first resolved, and never delays the start
-    /// of the application. If the options name no gateway and no identity, it uses <c>ConnectionStrings:quicksilver</c>. A further call
-    /// configures the same client. If that call names other addresses, the host does not start.
+    /// As <see cref="QuicksilverClientHostExtensions.AddQuicksilverClient"/>, with the <see cref="IConfiguration"/> among the services, if
+    /// there is one. A further call configures the same client. If that call names other addresses, the host does not start.
     /// </summary>
-    /// <param name="configure">Runs when the client is first resolved. Invalid options throw then.</param>
+    /// <param name="configure">Runs when the host starts, or when the client is first resolved. Invalid options throw then.</param>
     public static IServiceCollection AddQuicksilverClient(this IServiceCollection services, Action<QuicksilverClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -45,30 +47,21 @@ public sealed class RegistrationTests
     [InlineData($"{None} Quicksilver:Client:Deadline=1", "write a time")]
     public async Task A_mistake_stops_the_start(string settings, string cause)
     {
-        var builder = NewBuilder(settings.Split(' '));
-        builder.AddQuicksilverClient();
-        using var host = builder.Build();
+        Action<HostApplicationBuilder>[] overloads = [one => one.AddQuicksilverClient(), one => one.Services.AddQuicksilverClient()];
+        foreach (var add in overloads)
+        {
+            var builder = NewBuilder(settings.Split(' '));
+            add(builder);
+            using var host = builder.Build();
 
-        Assert.Contains(cause, (await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync())).Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Without_the_configuration_an_invalid_address_fails_only_the_first_use()
-    {
-        var builder = NewBuilder();
-        builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:80a80"));
-        using var host = builder.Build();
-
-        await host.StartAsync();
-
-        var failure = Assert.Throws<ArgumentException>(host.Services.GetRequiredService<IQuicksilverClient>);
-        Assert.Contains("127.0.0.1:80a80", failure.Message, StringComparison.Ordinal);
+            Assert.Contains(cause, (await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync())).Message, StringComparison.Ordinal);
+        }
     }
 
     [Theory]
-    [InlineData(false, 0)]
-    [InlineData(true, 1)]
-    public async Task The_callback_runs_once_when_the_client_is_created(bool hasConfiguration, int callsAtStart)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_callback_runs_once_at_the_start_and_the_client_has_one_health_check(bool hasConfiguration)
     {
         var (builder, calls) = (NewBuilder(None), 0);
         builder.Services.AddQuicksilverClient(_ => calls++);
@@ -79,32 +72,19 @@ public sealed class RegistrationTests
 
         using var host = builder.Build();
         await host.StartAsync();
-        Assert.Equal(callsAtStart, calls);
+        Assert.Equal(1, calls);
 
+        Assert.Single(host.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations);
         var client = (QuicksilverClient)host.Services.GetRequiredService<IQuicksilverClient>();
         Assert.Equal(1, calls);
         Assert.True(client.HasNoCluster, "The client must use the connection string.");
     }
 
     [Fact]
-    public void Without_the_configuration_a_client_that_could_not_be_created_gets_its_options_again()
-    {
-        var connection = "Gateway=127.0.0.1:80a80";
-        using var services = new ServiceCollection()
-            .AddQuicksilverClient(options => options.ConnectionString = connection).BuildServiceProvider();
-        Assert.ThrowsAny<Exception>(services.GetRequiredService<IQuicksilverClient>);
-
-        connection = "none";
-
-        Assert.True(((QuicksilverClient)services.GetRequiredService<IQuicksilverClient>()).HasNoCluster);
-    }
-
-    [Fact]
-    public async Task An_invalid_address_stops_the_start_if_a_table_needs_the_client()
+    public async Task An_invalid_address_in_code_stops_the_start()
     {
         var builder = NewBuilder();
         builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:80a80"));
-        builder.Services.AddQuicksilverTable<string>("one");
         using var host = builder.Build();
 
         await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());

@@ -20,7 +20,7 @@ public sealed class ClientInSiloTests(SecuredNode node) : IClassFixture<SecuredN
     [InlineData("certificate")]
     [InlineData("credentials")]
     [InlineData("secret")]
-    public async Task The_released_overload_connects_with_the_identity_of_the_connection_string(string kind)
+    public async Task The_client_connects_with_the_identity_of_the_connection_string(string kind)
     {
         await node.PutAsync(kind, ("a", "1"));
         await File.WriteAllTextAsync(node.PathOf(kind), await node.QsAsync("access", "add", kind, "--read", kind));

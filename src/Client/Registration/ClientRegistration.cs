@@ -14,7 +14,7 @@ namespace Quicksilver.Client;
 
 /// <summary>One client in the services of an application, and where its options come from.</summary>
 /// <param name="key">Null for the client without a key.</param>
-internal sealed partial class ClientRegistration(IServiceCollection services, string? key)
+internal sealed class ClientRegistration(IServiceCollection services, string? key)
 {
     private readonly List<Action<QuicksilverClientOptions>> _steps = [];
 
@@ -25,7 +25,7 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
     private readonly ConditionalWeakTable<ReportingHost, QuicksilverClientOptions> _options = [];
     private ServiceDescriptor? _descriptor;
 
-    /// <summary>Null if only the overload of version 0.5 was called, which reads no section and has no health check.</summary>
+    /// <summary>Null if no call has passed one. The configuration among the services counts then.</summary>
     private IConfiguration? _configuration;
 
     /// <summary>False if the application has replaced the client, as its tests may.</summary>
@@ -47,12 +47,7 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
             return;
         }
 
-        if (configuration is not null && registration._configuration is null)
-        {
-            registration._configuration = configuration;
-            registration.AddHealthCheck();
-        }
-
+        registration._configuration ??= configuration;
         if (configure is not null)
         {
             (existing is not null && registration._configuration is null ? registration._repeats : registration._steps).Add(configure);
@@ -85,6 +80,7 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         services.Add(_descriptor);
         services.AddSingleton(this);
         services.AddSingleton<IHostedService, StartCheck>(provider => new(() => Check(provider)));
+        AddHealthCheck();
         if (OrleansTransport.IsSupported)
         {
             // A grain that lets our exception pass must be able to send its inner exceptions too.
@@ -94,24 +90,13 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         return this;
     }
 
-    private QuicksilverClient Create(IServiceProvider provider)
-    {
-        // Only the health check shares the options. Without it, an attempt after a failure can read newer settings.
-        var options = _configuration is null ? ReadOptions(provider) : OptionsIn(provider);
-        var loggers = provider.GetRequiredService<ILoggerFactory>();
-        var logger = loggers.CreateLogger<QuicksilverClient>();
-        if (options is { ConnectionString: null, Gateways: [] })
-        {
-            LogDefaultGateway(logger, options.ToLinkOptions().Gateways[0]);
-        }
+    private QuicksilverClient Create(IServiceProvider provider) =>
+        new(OptionsIn(provider), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>());
 
-        return new(options, provider.GetRequiredService<TimeProvider>(), loggers);
-    }
-
-    /// <summary>A client that was added without the configuration may get its settings later, or never be used. Two calls must agree.</summary>
+    /// <summary>Invalid options stop the start of the host.</summary>
     private void Check(IServiceProvider provider)
     {
-        if (IsInUse && (_configuration is not null || _repeats.Count > 0))
+        if (IsInUse)
         {
             Resolve(provider, key);
         }
@@ -128,18 +113,6 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         };
         var settings = ClientSettings.WithoutKeyspaces(_configuration ?? provider.GetService<IConfiguration>());
         var connection = settings.GetConnectionString(key ?? ConnectionSettings.Name) is { Length: > 0 } text ? text : null;
-        if (_configuration is null)
-        {
-            _steps.ForEach(step => step(options));
-            if (options is { Gateways: [], IsOfPrincipal: false, Certificate: null })
-            {
-                options.ConnectionString ??= connection;
-            }
-
-            _repeats.ForEach(step => Repeat(step, options));
-            return options;
-        }
-
         ClientSettings.Bind(settings.GetSection(key is null ? "Quicksilver:Client" : $"Quicksilver:Clients:{key}"), options);
         var configured = options.ConnectionString = connection ?? options.ConnectionString;
         var hadGateways = options.Gateways.Count > 0;
@@ -184,9 +157,6 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
     /// <summary>Lets <c>services.Configure</c> set options that need other services, such as a token callback.</summary>
     private void ApplyOptionsPattern(IServiceProvider provider, QuicksilverClientOptions options) =>
         new StartedFactory(options, provider).Create(key ?? Options.DefaultName);
-
-    [LoggerMessage(21, LogLevel.Warning, "The client has no address, and uses the development cluster at {Gateway}. Set ConnectionStrings:quicksilver, or a list of Gateways")]
-    private static partial void LogDefaultGateway(ILogger logger, string gateway);
 
     private sealed class StartedFactory(QuicksilverClientOptions start, IServiceProvider provider) : OptionsFactory<QuicksilverClientOptions>(
         provider.GetServices<IConfigureOptions<QuicksilverClientOptions>>(),

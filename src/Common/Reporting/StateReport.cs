@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Quicksilver.Model;
 
-/// <summary>A report, whichever transport carries it. Invariant: as JSON, it fits the 8 KiB that any node accepts.</summary>
+/// <summary>A report, whichever transport carries it. Invariant: as JSON, it fits into 8 KiB.</summary>
 /// <remarks>That leaves out its operations and its unused keys, which are sent only to a node that asks for them.</remarks>
 internal sealed record StateReport(string Id, string Name, string Application, string[] Prefixes)
 {

@@ -108,6 +108,12 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
             return ReportDelivery.Accepted;
         }
+        catch (RefusedException e) when (_wantsDetails && e.Status == HttpStatusCode.RequestEntityTooLarge)
+        {
+            // JSON needs six bytes for a letter outside ASCII, so long names of operations and of unused keys may not fit together.
+            _wantsDetails = false;
+            return await SendAsync(target, report, limit).ConfigureAwait(false);
+        }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             _isFailing = true;
