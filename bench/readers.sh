@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares this build with a checkout of version 0.3, each with its own client and its own hub and region: gets of a plain and of a staged
+# Compares this build with another checkout, each with its own client and its own hub and region: gets of a plain and of a staged
 # keyspace, in turn, and the CPU of a node for 5,000 readers that report, at the same time. It takes 9 minutes after the builds.
 #   bench/readers.sh [--no-build] CHECKOUT     PAIRS: of runs for each keyspace, by default 5
 set -euo pipefail
@@ -70,9 +70,9 @@ done
 
 # In the first round the nodes still compile.
 reports() {
-    "$load" reports --url "http://${http[$1]}" --pid "${pid[$1]}" --readers 5000 --readers 5000 --readers 5000 "${@:2}" |
+    "$load" reports --url "http://${http[$1]}" --pid "${pid[$1]}" --readers 5000 --readers 5000 --readers 5000 |
         sed "s/^/Reports, $1: /"
 }
-reports other --old-fields &
+reports other &
 reports this
 wait $!

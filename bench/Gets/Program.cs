@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
-// Compares the rate and the allocations of gets in two builds of this program. It uses only the API of version 0.5, so that
+// Compares the rate and the allocations of gets in two builds of this program. It uses only the API of the last release, so that
 // bench/client.sh can build it in another checkout too. Arguments: orleans or http, an address, the other build, and the rounds.
 // With the first two arguments only, it measures each cell that its standard input names.
 await (args.Length == 2 ? MeasureAsync(args[0], args[1]) : CompareAsync(args[2], int.Parse(args[3], CultureInfo.InvariantCulture)));

@@ -11,7 +11,7 @@ internal sealed record KnownRestores(ClusterUuid Cluster, HeardRestore? Heard, b
 {
     public const string HeardFile = "restored";
 
-    /// <summary>A second file, because older builds read <see cref="HeardFile"/> only if it has exactly its length.</summary>
+    /// <summary>A second file, because <see cref="HeardFile"/> has a fixed length.</summary>
     public const string NotesFile = "restore-notes";
 
     private const int HeardBytes = ClusterUuid.SizeBytes + HistoryId.SizeBytes;

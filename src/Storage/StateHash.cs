@@ -40,7 +40,7 @@ public static class StateHash
     {
         if (pinned.Progress.HasStubs && !byStubs)
         {
-            throw new InvalidOperationException("This node is in a sharded region and has only some of the values. Compare it with 'qs verify' of version 0.2 or later.");
+            throw new InvalidOperationException("This node is in a sharded region and has only some of the values. Compare it by its stubs, as 'qs verify' does.");
         }
 
         only ??= pinned.Progress.Subscription;

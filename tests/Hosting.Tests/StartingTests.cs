@@ -68,17 +68,9 @@ public sealed class StartingTests : IDisposable
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "This node is starting.\n"), await AskAsync(settings, "/metrics"));
         await EachCallerHearsItInHisOwnTermsAsync(settings);
 
-        // Its gateway says the same. A client of version 0.1 gets no answer: it would take any other than the hello for a wrong port.
+        // Its gateway says the same.
         var probe = await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop);
         Assert.Equal((ProbeResult.Silent, step), (probe.Result, probe.Detail));
-        using (var older = new TcpClient())
-        {
-            await older.ConnectAsync(IPAddress.Loopback, settings.Ports.Gateway, Stop);
-            var stream = older.GetStream();
-            await stream.WriteAsync("QSHELLO1\r\n\r\n"u8.ToArray(), Stop);
-            older.Client.Shutdown(SocketShutdown.Send);
-            Assert.Equal(0, await stream.ReadAsync(new byte[1], Stop));
-        }
 
         // Nothing is left of a start that was given up.
         await end.CancelAsync();

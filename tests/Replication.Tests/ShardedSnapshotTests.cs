@@ -26,7 +26,7 @@ public sealed class ShardedSnapshotTests : IDisposable
     private static OpenSnapshotRequest Request(string node, string region = "eu") => new(NodeId.Parse(node), RegionName.Parse(region), default) { AcceptsStubs = true };
 
     /// <summary>A source behind a link that breaks after some blocks.</summary>
-    private sealed class Link(ISnapshotSource source, int blocks = int.MaxValue, bool isOldBuild = false) : ISnapshotSource
+    private sealed class Link(ISnapshotSource source, int blocks = int.MaxValue) : ISnapshotSource
     {
         private int _blocks;
 
@@ -35,7 +35,7 @@ public sealed class ShardedSnapshotTests : IDisposable
         public ValueTask<OpenSnapshotAnswer> OpenAsync(OpenSnapshotRequest request, CancellationToken cancellation)
         {
             Opened++;
-            return source.OpenAsync(isOldBuild ? request with { AcceptsStubs = false } : request, cancellation);
+            return source.OpenAsync(request, cancellation);
         }
 
         public ValueTask<NextBlockAnswer> NextAsync(NextBlockRequest request, CancellationToken cancellation) =>
@@ -86,7 +86,7 @@ public sealed class ShardedSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task A_region_without_a_table_gets_the_bytes_that_an_older_build_gets()
+    public async Task A_region_without_a_table_gets_the_same_bytes_as_a_receiver_that_accepts_no_stubs()
     {
         using var source = SourceOf(Hub);
         var (asked, old) = (await source.OpenAsync(Request("us-0", "us"), Stop), await source.OpenAsync(Request("eu-0") with { AcceptsStubs = false }, Stop));
@@ -101,18 +101,12 @@ public sealed class ShardedSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task All_values_come_from_an_older_build_and_to_a_node_that_does_not_replicate_the_table()
+    public async Task A_node_that_does_not_replicate_the_table_gets_all_values()
     {
-        var (edge, partial) = (_region.Open("eu-edge"), _region.Open("eu-partial"));
-        using var source = SourceOf(Hub);
-        using var snapshot = await ReceiveAsync(edge, new Link(source, isOldBuild: true), HubNode, Stop);
-        edge.Install(snapshot);
+        var partial = _region.Open("eu-partial");
         await CopyAsync(Hub, partial, Stop, Only("flags"));
-        foreach (var store in new[] { edge, partial })
-        {
-            Assert.Equal(Keys, ValuesIn(store));
-            Assert.False(store.Progress.HasStubs);
-        }
+        Assert.Equal(Keys, ValuesIn(partial));
+        Assert.False(partial.Progress.HasStubs);
     }
 
     [Fact]

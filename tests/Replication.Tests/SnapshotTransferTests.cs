@@ -162,9 +162,8 @@ public sealed class SnapshotTransferTests : IDisposable
     }
 
     [Fact]
-    public async Task An_older_source_is_asked_for_one_block_at_a_time_and_an_older_child_gets_no_compressed_one()
+    public async Task Without_compression_plain_blocks_are_sent_one_at_a_time()
     {
-        // What both send is all that an older build reads of it.
         var link = new Link(_source)
         {
             OnRequest = request => Task.FromResult(new NextBlockRequest(request.Session, request.Section, request.After, request.MaxBytes)),

@@ -28,9 +28,8 @@ internal static class Reporters
             Description = "One for each round. In the first, a new node still compiles.", DefaultValueFactory = _ => [5_000, 5_000, 0],
         };
         var ticks = new Option<int>("--ticks") { Description = "In a period; 10000 spreads the reports.", DefaultValueFactory = _ => 40 };
-        var old = new Option<bool>("--old-fields") { Description = "Reports as the packages of version 0.3 do." };
-        var routes = new Option<int?>("--routes") { Description = "Reports requests to this many routes; 0 for totals only, as version 0.5." };
-        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks, old, routes };
+        var routes = new Option<int?>("--routes") { Description = "Reports requests to this many routes; 0 for totals only." };
+        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks, routes };
         command.SetAction(async (parsed, stop) =>
         {
             var node = new Uri(parsed.GetRequiredValue(url));
@@ -43,8 +42,7 @@ internal static class Reporters
                 cursor = (string)JsonNode.Parse((await watch.ReadLineAsync(stop))!)!["cursor"]!;
             }
 
-            var fields = $"\"cursor\":\"{cursor}\",\"healthy\":true,"
-                + (parsed.GetValue(old) ? "\"problem\":null,\"shutdown\":false" : "\"application\":\"Shop\"");
+            var fields = $"\"cursor\":\"{cursor}\",\"healthy\":true,\"application\":\"Shop\"";
             string[] variants = parsed.GetValue(routes) is { } known
                 ? [.. Enumerable.Range(0, Math.Max(1, known)).Select(first => fields + RequestFields(first, known))]
                 : [fields];

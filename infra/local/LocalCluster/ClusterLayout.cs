@@ -48,7 +48,7 @@ public sealed record ClusterOptions
 /// <param name="Log">File with what the node wrote to standard error and output.</param>
 /// <param name="Certificate">The node's certificate; null where it has none.</param>
 /// <param name="Image">The container image that it is started from; null for a process of this build.</param>
-/// <param name="Configuration">File that it was last started with; null where it never was, or by an earlier version.</param>
+/// <param name="Configuration">File that it was last started with; null if it was never started.</param>
 /// <param name="Executable">The program that it is started from; null for that of this build.</param>
 public sealed record ClusterNode(
     string Node, string Role, string Region, int Pid, string Gateway, string Http, string? Raft, string? Upstream, string Log, string? Certificate = null,

@@ -12,8 +12,8 @@ internal static class GatewayStarting
     private static ReadOnlySpan<byte> Magic => "QSSTART1"u8;
 
     /// <summary>
-    /// The request for a hello by a client that understands this answer. Older clients send it without the last byte. They get no answer, because they would
-    /// take this one for a wrong port and give up. The line ends make text protocols answer at once instead of waiting for more.
+    /// The request for a hello. A node that is starting answers only if it gets all of these bytes.
+    /// The line ends make text protocols answer at once instead of waiting for more.
     /// </summary>
     public static ReadOnlySpan<byte> Request => "QSHELLO1\r\n\r\nS"u8;
 

@@ -85,7 +85,7 @@ internal sealed class StartingGateway : IDisposable
         }
         catch (Exception e) when (e is SocketException or IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // The client is gone, or is an older one and has given up.
+            // The client is gone, or has given up.
         }
         finally
         {

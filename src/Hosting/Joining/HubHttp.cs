@@ -109,7 +109,7 @@ internal sealed class HubHttp(TimeProvider time)
 
         if (!isBelieved || SigningMembers.DetailOf(answer) is not { } detail)
         {
-            throw new IOException($"it answers {(int)response.StatusCode}, so it is starting, or is no hub member of version 0.6 or later");
+            throw new IOException($"it answers {(int)response.StatusCode}, so it is starting, or is not a hub member");
         }
 
         throw response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden

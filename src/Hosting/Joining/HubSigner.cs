@@ -72,7 +72,7 @@ internal sealed partial class HubSigner(NodeSettings settings, NodeContext node,
     }
 
     /// <summary>Returns a certificate with the same name, region, hosts and key.</summary>
-    /// <param name="keepsStart">False for a node of version 0.6, which counts the age from the start and would renew without end.</param>
+    /// <param name="keepsStart">False for a repeated <c>init</c> or <c>join</c>, whose certificate is valid from now on.</param>
     public string Renew(X509Certificate2 certificate, bool keepsStart = false)
     {
         using var key = certificate.GetECDsaPublicKey()!;

@@ -79,7 +79,7 @@ internal sealed class MachineRegistry(
         }
 
         var (id, row) = (new MachineKey(source, key, name), JoinRows.InvitationPrefix + source);
-        var (conditions, changes) = await SupersededRows.PruneAsync(Rows, ledger, id, History, time.GetUtcNow(), cancellation);
+        var (conditions, changes) = await SupersededRows.PruneAsync(Rows, ledger, id, time.GetUtcNow(), cancellation);
         changes.Add(Put(id, NewMachine(ledger, name, request.Region, request.Hosts) with
         {
             Http = http, FormerGateway = roster.Entries.FirstOrDefault(entry => entry.Node.Value == name)?.Gateway,

@@ -9,32 +9,27 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal static class SupersededRows
 {
-    /// <summary>Older rows of one key that stay while their tokens are valid, because members of version 0.6 know only rows.</summary>
-    private const int MaxKept = 2;
-
     /// <summary>In one admission. Each can add a condition to its transaction.</summary>
     private const int MaxDeleted = 50;
 
     /// <summary>Returns what an admission adds to its transaction.</summary>
     /// <param name="admitted">The row that the admission writes.</param>
     public static async Task<(List<Condition> Conditions, List<Mutation> Changes)> PruneAsync(
-        IKeyspace rows, JoinLedger ledger, MachineKey admitted, string history, DateTimeOffset now, CancellationToken cancellation)
+        IKeyspace rows, JoinLedger ledger, MachineKey admitted, DateTimeOffset now, CancellationToken cancellation)
     {
         var (conditions, changes) = (new List<Condition>(), new List<Mutation>());
-        foreach (var ofToken in Candidates(ledger, admitted).Take(MaxDeleted).GroupBy(old => old.Id.Source))
+        foreach (var ofToken in Candidates(ledger, admitted).Take(MaxDeleted).GroupBy(old => old.Source))
         {
             var key = JoinRows.InvitationPrefix + ofToken.Key;
             var row = await rows.GetAsync(key, ReadOptions.Linearizable, cancellation);
             var invitation = row is null ? null : JoinRows.Read<Invitation>(row.Value.Span);
-            var isValid = invitation?.History == history && now < invitation.Expires;
-            var deleted = ofToken.Where(old => !isValid || old.Rank >= MaxKept).Select(old => old.Id).ToList();
-            changes.AddRange(deleted.Select(id => Mutation.Delete(id.ToString())));
+            changes.AddRange(ofToken.Select(id => Mutation.Delete(id.ToString())));
 
             // Also for an expired token, because the clock of this member may be wrong.
-            if (deleted.Count > 0 && invitation is not null)
+            if (invitation is not null)
             {
                 var kept = Invitation.KeptFor + (now < invitation.Expires ? invitation.Expires - now : TimeSpan.Zero);
-                invitation = invitation with { Holders = [.. (invitation.Holders ?? []).Union(deleted.Select(id => id.Key))] };
+                invitation = invitation with { Holders = [.. (invitation.Holders ?? []).Union(ofToken.Select(id => id.Key))] };
                 conditions.Add(Condition.RevisionIs(key, row!.Revision));
                 changes.Add(Mutation.Put(key, JoinRows.Write(invitation), default, kept));
             }
@@ -44,10 +39,9 @@ internal static class SupersededRows
     }
 
     /// <summary>
-    /// The rank of a key's newest superseded row is 0. A transaction changes each row at most once, so this leaves out the token of the
-    /// admission, and the machines that it may replace.
+    /// A transaction changes each row at most once, so this leaves out the token of the admission, and the machines that it may replace.
     /// </summary>
-    private static IEnumerable<(MachineKey Id, int Rank)> Candidates(JoinLedger ledger, MachineKey admitted) =>
+    private static IEnumerable<MachineKey> Candidates(JoinLedger ledger, MachineKey admitted) =>
         from row in ledger.Machines
         where row.Machine.End is null && row.Id != admitted && (row.Id.Name != admitted.Name || row.Id.Key == admitted.Key)
         group row by (row.Id.Key, row.Id.Name) into ofKey
@@ -55,5 +49,5 @@ internal static class SupersededRows
         from old in ofKey.OrderByDescending(row => row.Machine.AdmittedAt).Skip(isOwn ? 0 : 1).Index()
         where old.Item.Id.Source != admitted.Source
         orderby isOwn descending, old.Index descending
-        select (old.Item.Id, old.Index);
+        select old.Item.Id;
 }

@@ -54,8 +54,7 @@ public sealed record OpenSnapshotRequest(
     [Id(9)] public bool WithKeptRows { get; init; }
 
     /// <summary>
-    /// True for a replica node, which follows the shard table of <see cref="Region"/> under the name <see cref="Child"/>. Older builds ignore this, and send all
-    /// values.
+    /// True for a replica node, which follows the shard table of <see cref="Region"/> under the name <see cref="Child"/>.
     /// </summary>
     [Id(10)] public bool AcceptsStubs { get; init; }
 
@@ -99,7 +98,7 @@ public sealed record OpenSnapshotAnswer(
     [property: Id(1)] long Session,
     [property: Id(2)] Payload Header)
 {
-    /// <summary>With <see cref="SnapshotStatus.NotHeld"/>, which older builds know: the source has the keyspaces, but is in a sharded region and lacks values.</summary>
+    /// <summary>With <see cref="SnapshotStatus.NotHeld"/>: the source has the keyspaces, but is in a sharded region and lacks values.</summary>
     [Id(3)] public bool LacksValues { get; init; }
 
     /// <summary>With <see cref="SnapshotStatus.Unavailable"/>: the source is fenced, because the hub was restored.</summary>
@@ -136,7 +135,7 @@ public sealed record NextBlockRequest(
 [GenerateSerializer, Immutable, Alias("qs.NextBlockAnswer")]
 public sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block)
 {
-    /// <summary>The source knows <see cref="NextBlockRequest.Skip"/>. Older builds ignore it.</summary>
+    /// <summary>The source prepares the next blocks. It does so for a request with <see cref="NextBlockRequest.AcceptsCompressed"/>.</summary>
     [Id(2)] internal bool ReadsAhead { get; init; }
 
     /// <summary>With <see cref="ReadsAhead"/>: about the part of the wanted sections that ends with this block, 0 to 1.</summary>

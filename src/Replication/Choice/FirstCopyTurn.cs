@@ -15,7 +15,7 @@ internal sealed class FirstCopyTurn(NodeId self, TimeSpan began)
     /// <summary>A node with an earlier name may wait for <see cref="ForLater"/> itself.</summary>
     private static readonly TimeSpan ForEarlier = TimeSpan.FromSeconds(6);
 
-    /// <summary>Without new bytes: for a failover of its link, or for a node of an older build to install the snapshot.</summary>
+    /// <summary>Without new bytes: for a failover of its link.</summary>
     private static readonly TimeSpan ForProgress = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<NodeId, (long Bytes, TimeSpan At)> _copies = [];

@@ -65,8 +65,7 @@ public sealed class PageApplier(NodeStore store, bool joins = false)
 
     private void AppendSelected(LogPage page, (Revision Revision, ChainHash Chain)? upTo)
     {
-        // Version 0.1 sends a page without revisions unsealed.
-        if (!page.IsWhole && (page.Records.Length > 0 || page.To != page.From))
+        if (!page.IsWhole)
         {
             // Of the log's chain in a record, and at the end of the page, nothing else is a proof here.
             throw new MalformedDataException("The page has a checksum mismatch.");

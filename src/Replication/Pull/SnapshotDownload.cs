@@ -167,9 +167,9 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
             snapshot.Add(block.Span);
             _received.Bytes += block.Length;
-            var left = answer.ReadsAhead ? forecast.Left(answer.Share) : null;
+            var left = forecast.Left(answer.Share);
             Volatile.Write(
-                ref _progress, new(header.Source, _received.Bytes, header.EstimatedBytes) { Share = answer.ReadsAhead ? answer.Share : null, Left = left });
+                ref _progress, new(header.Source, _received.Bytes, header.EstimatedBytes) { Share = answer.Share, Left = left });
             if (snapshot.ReceivedBytes - looked >= SpareBytes)
             {
                 looked = snapshot.ReceivedBytes;
@@ -182,8 +182,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
             if (snapshot.ReceivedBytes - reported >= ReportBytes)
             {
                 reported = snapshot.ReceivedBytes;
-                var progress = answer.ReadsAhead ? Forecast.Describe(answer.Share, left) : "the upstream is too old to say of how much";
-                LogReceived(header.Source, _received.Bytes >> 20, progress);
+                LogReceived(header.Source, _received.Bytes >> 20, Forecast.Describe(answer.Share, left));
             }
         }
 

@@ -111,7 +111,7 @@ internal sealed class PullServer(
         var (status, chain) = progress.Subscription.Covers(subscription) ? Judge(log, request, path) : (OpenPullStatus.NotHeld, null);
         status = needsSnapshot && status == OpenPullStatus.Open ? OpenPullStatus.TooOld : status;
 
-        // A caller without a gateway is an application or a backup, and must not stop a hub. Nodes of older builds name only their position.
+        // A caller without a gateway is an application or a backup, and must not stop a hub. A member that catches up names only its position.
         if (request.Gateway.Length > 0)
         {
             var history = request.Newest.IsNone ? request.Position.History : request.Newest;

@@ -12,7 +12,7 @@ namespace Quicksilver.Storage;
 /// </summary>
 internal static class KeptRows
 {
-    /// <summary>A new column family would keep earlier builds from opening the database, and this one was empty.</summary>
+    /// <summary>Every stored database has this column family, and nothing else uses it.</summary>
     public const ColumnFamily Family = ColumnFamily.Default;
 
     /// <summary>Takes one row; false if the caller has enough.</summary>

@@ -66,14 +66,14 @@ public sealed class RegistryTests(LimitedCluster limited) : IClassFixture<Limite
     }
 
     [Fact]
-    public async Task Repeats_with_new_tokens_leave_three_rows_and_a_revocation_by_name_ends_all_their_tokens()
+    public async Task Repeats_with_new_tokens_leave_one_row_and_a_revocation_by_name_ends_all_their_tokens()
     {
         List<JoinToken> tokens = [];
         while (tokens.Count < 100)
         {
             tokens.Add(await _hub.InviteAsync("many"));
             await _hub.JoinAsync(1, tokens[^1], "127.228.0.1");
-            Assert.InRange(await CountRowsAsync(1), 1, 3);
+            Assert.Equal(1, await CountRowsAsync(1));
         }
 
         await limited.QsAsync("certificates", "revoke", "many-0");

@@ -38,10 +38,7 @@ public sealed class SteeringTests : IAsyncLifetime
         await _cluster.StartAsync("eu-1", Stop);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _cluster.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     private async Task<QsRun> QsAsync(int code, string line)
     {
