@@ -156,28 +156,6 @@ public sealed class InitialStateTests : IDisposable
         Assert.Equal((QuicksilverErrorCode.ForeignPosition, "a/1=old a/2=old"), (e.Code, Shown()));
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_node_that_knows_one_prefix_only_fails_the_watch(bool fromTheStart)
-    {
-        Fill();
-        _node.IsOld = fromTheStart;
-        await using var watch = Watch(["a/", "b/"]);
-        if (!fromTheStart)
-        {
-            await LoadAsync(watch);
-            _node.IsOld = true;
-            Commit(Put("a/1", "new"), Put("b/1", "new"));
-        }
-
-        var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await watch.MoveNextAsync());
-        Assert.Equal((QuicksilverErrorCode.InvalidRequest, true), (e.Code, e.Message.Contains("several prefixes", StringComparison.Ordinal)));
-
-        await using var single = Watch(["a/", "a/1"]);
-        Assert.IsType<WatchEvent.Loaded>(await LoadAsync(single));
-    }
-
     [Fact]
     public async Task Each_prefix_needs_its_right_at_the_start_later_and_for_the_past()
     {

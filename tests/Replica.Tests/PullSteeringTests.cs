@@ -110,13 +110,5 @@ public sealed class PullSteeringTests : IDisposable
         Assert.Equal("qs replication resume --node eu-0", paused.Command);
     }
 
-    [Fact]
-    public void A_node_of_an_older_build_is_named_as_such()
-    {
-        var old = Status(NodeCondition.Pulling, null) with { Steering = null };
-        Assert.StartsWith("It runs an older version", SteeringCommand.ProblemOf(old, old.Node), StringComparison.Ordinal);
-        Assert.Contains("or eu-1 through which", SteeringCommand.ProblemOf(old, NodeId.Parse("eu-1")), StringComparison.Ordinal);
-    }
-
     public void Dispose() => _steering.Dispose();
 }

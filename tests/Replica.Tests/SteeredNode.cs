@@ -23,9 +23,6 @@ internal sealed class SteeredNode(NodeStore store) : INodeCalls, ILink, IHubRead
     /// <summary>Takes the commands of writes.</summary>
     public Func<IReadOnlyList<ReadOnlyMemory<byte>>, CommitOutcome[]>? OnCommit { get; set; }
 
-    /// <summary>True to ignore further prefixes, as older versions do.</summary>
-    public bool IsOld { get; set; }
-
     public LinkSession? Current => new(this, new("", "", NodeId.Parse("n-0"), RegionName.Parse("eu"), NodeRole.Hub, []), "test", CancellationToken.None);
 
     public QuicksilverClient Connect(string? principal = null, TimeProvider? time = null) => new(
@@ -41,7 +38,7 @@ internal sealed class SteeredNode(NodeStore store) : INodeCalls, ILink, IHubRead
         At(OnScan?.Invoke(request)).ScanAsync(keyspace, request with { Limit = PageRows }, cancellation);
 
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) => At(OnWatch?.Invoke(request)).WatchAsync(
-        keyspace, request with { MaxBytes = AnswerBytes, MaxWait = TimeSpan.Zero, MorePrefixes = IsOld ? default : request.MorePrefixes }, cancellation);
+        keyspace, request with { MaxBytes = AnswerBytes, MaxWait = TimeSpan.Zero }, cancellation);
 
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
         new(new CommitManyAnswer(OnCommit!(CommandBatch.Unpack(request.Commands)), ContextOf(store).Answer(store.Progress)));

@@ -86,13 +86,10 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
 
         public Task<LinkSession> OpenAsync(CancellationToken stop)
         {
-            var (entry, reached, _) = route;
+            var entry = route.Entry;
             var calls = RelayedGrains.Over((call, cancellation) => entry.CallAsync(call with { Gateway = GatewayOf(call) }, cancellation));
             _heartbeat = BeatAsync();
-            return Task.FromResult(new LinkSession(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token)
-            {
-                GrainTypes = () => reached.Grains,
-            });
+            return Task.FromResult(new LinkSession(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token));
         }
 
         /// <summary>Any node can describe the caller's own rights, and such a caller may have no right to reach another one.</summary>

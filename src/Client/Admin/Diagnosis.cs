@@ -213,7 +213,7 @@ internal static class Diagnosis
         }
     }
 
-    private static bool AwaitsMove(NodeStatus node) => node.AwaitsMove ?? KnownTexts.AwaitsMove(node.NotReady);
+    private static bool AwaitsMove(NodeStatus node) => node.AwaitsMove == true;
 
     /// <summary>A machine that has joined has no Upstreams to correct, and learns of new members only from one that it knows.</summary>
     private static string HowToFindHub(NodeStatus node, IReadOnlyList<NodeStatus> nodes) =>

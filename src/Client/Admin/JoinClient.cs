@@ -60,7 +60,7 @@ internal sealed class JoinClient(Credentials credentials, IReadOnlyList<string> 
             using var response = await http.PostAsync(address, content, cancellation).ConfigureAwait(false);
             if (response.StatusCode == HttpStatusCode.NotFound)
             {
-                throw new IOException("it runs a version before 0.5, which signs nothing. Upgrade the hub");
+                throw new IOException("it answers 404. Name the HTTP port of a hub member");
             }
 
             var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);

@@ -7,19 +7,13 @@ namespace Quicksilver.Client;
 /// <param name="Rows">An <see cref="AccessRowBlock"/>.</param>
 internal sealed record NewestAccess(AccessVersion Version, ReadOnlyMemory<byte> Rows)
 {
-    /// <summary>Null at a node of version 0.2 or earlier.</summary>
-    public static IAccessGrain? FindSource(LinkSession session) =>
-        session.HasAnywhere(IAccessGrain.Type)
-            ? session.Grains.GetGrain<IAccessGrain>(0)
-            : null;
-
     /// <summary>Null if the node cannot tell them. Throws <see cref="QuicksilverException"/> if it does not answer.</summary>
     public static async Task<NewestAccess?> ReadAsync(LinkSession session, TimeProvider time)
     {
         try
         {
-            return FindSource(session) is { } source
-                && await ReadAsync(source, time, session.Lost).ConfigureAwait(false) is { Version.Cluster.IsNone: false } newest
+            var source = session.Grains.GetGrain<IAccessGrain>(0);
+            return await ReadAsync(source, time, session.Lost).ConfigureAwait(false) is { Version.Cluster.IsNone: false } newest
                 ? newest
                 : null;
         }

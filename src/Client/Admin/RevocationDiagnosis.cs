@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 /// <summary>Says which nodes are revoked. To their peers, they look like nodes that are down.</summary>
 internal static class RevocationDiagnosis
 {
-    /// <summary>For a node that has answered; null unless it is revoked. Of an older build, only the leader knows that.</summary>
+    /// <summary>For a node that has answered; null unless it is revoked. The leader may know that before the node does.</summary>
     public static string? OfRunning(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
     {
         var advice =

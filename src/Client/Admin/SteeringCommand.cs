@@ -56,20 +56,12 @@ internal sealed record SteeringCommand(SteeringVerb Verb, string By)
         return [.. answered.Concat(silent).OrderBy(outcome => outcome.Node, StringComparer.Ordinal)];
     }
 
-    /// <summary>Why the grain of a node cannot be asked, or null.</summary>
-    /// <param name="gateway">The node that passed the status on: an older one drops what it does not know.</param>
-    internal static string? ProblemOf(NodeStatus node, NodeId gateway) =>
-        node.Role == NodeRole.Hub ? SteeringText.OfHub
-        : node.Steering is not null ? null
-        : node.Node == gateway ? "It runs an older version, whose replication cannot be steered. Upgrade it."
-        : $"It, or {gateway} through which it is reached, runs an older version, whose replication cannot be steered. Upgrade both.";
-
     private async Task<SteeringOutcome> RunAsync(LinkSession session, NodeStatus node, TimeProvider time, CancellationToken cancellation)
     {
         var name = node.Node.Value;
-        if (ProblemOf(node, session.Hello.Node) is { } problem)
+        if (node.Role == NodeRole.Hub)
         {
-            return new(name, node, problem);
+            return new(name, node, SteeringText.OfHub);
         }
 
         try

@@ -44,11 +44,7 @@ internal sealed partial class GatewayConnection(
         // A gateway takes connections before its silo is active. The client knows of no grains then, and this throws, as every call would.
         var cluster = grains.GetGrain<IClusterGrain>(0);
         _heartbeat = HeartbeatAsync(cluster);
-        return new(new GrainCalls(grains), hello, gateway, _lost.Token)
-        {
-            Transport = options.Transport,
-            GrainTypes = new GrainManifests(_host.Services.GetRequiredService<IClusterManifestProvider>()).Read,
-        };
+        return new(new GrainCalls(grains), hello, gateway, _lost.Token) { Transport = options.Transport };
     }
 
     /// <inheritdoc/>

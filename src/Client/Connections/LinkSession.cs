@@ -26,20 +26,6 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// <summary>For other gRPC services of the node; null unless the session is with its HTTP port.</summary>
     internal CallInvoker? Channel { get; init; }
 
-    /// <summary>The grain types behind the gateway, each with true if all silos there have it; null if there is no gateway.</summary>
-    internal Func<IReadOnlyDictionary<string, bool>>? GrainTypes { get; init; }
-
-    /// <summary>What judges the people at a dashboard; null as for <see cref="FindOverview"/>.</summary>
-    internal IIdentityGrain? FindIdentity() => Has(IIdentityGrain.Type) ? Grains.GetGrain<IIdentityGrain>(0) : null;
-
-    /// <summary>What says which keyspaces a caller has; null as for <see cref="FindOverview"/>.</summary>
-    internal ISummaryGrain? FindSummaries() => Has(ISummaryGrain.Type) ? Grains.GetGrain<ISummaryGrain>(0) : null;
-
-    /// <summary>True if all silos behind the gateway have a grain type. There are several only during an upgrade from 0.1.</summary>
-    internal bool Has(string grainType) => GrainTypes?.Invoke().GetValueOrDefault(grainType) == true;
-
-    internal bool HasAnywhere(string grainType) => GrainTypes?.Invoke().ContainsKey(grainType) == true;
-
     /// <summary>Asks the node whether it is ready. Not for a node in this process.</summary>
     internal Task<NodeHealth> AskHealthAsync() =>
         Node is GrpcCalls calls ? calls.HealthAsync() : Grains.GetGrain<IClusterGrain>(0).Health().AsTask();

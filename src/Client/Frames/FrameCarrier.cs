@@ -186,7 +186,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
                 var refused = $"the upgrade was answered with status {status}";
                 return status is 401 or 429 or >= 500
                     ? (refused, false)
-                    : ($"{refused}: the node is of version 0.2 or earlier, or a proxy does not pass upgrades to {FrameFormat.Protocol} "
+                    : ($"{refused}: probably a proxy does not pass upgrades to {FrameFormat.Protocol} "
                         + "(Istio and Envoy need it in upgrade_configs)", true);
             }
 

@@ -425,13 +425,6 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             return answer;
         }
 
-        // Every answer: the next one may come from another node, or from the hub.
-        if (_prefixes.Count > 1 && !answer.HasMorePrefixes)
-        {
-            throw new QuicksilverException(
-                QuicksilverErrorCode.InvalidRequest, "The node or its hub has a version that cannot watch several prefixes. Upgrade it, or watch one prefix.");
-        }
-
         Learn(answer.Context, answer.To);
         return answer;
     }

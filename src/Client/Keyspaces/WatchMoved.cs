@@ -12,7 +12,7 @@ internal sealed record WatchMoved(WatchCursor Cursor, WatchCursor To) : WatchEve
     {
         ReadStatus.Ok when answer.Context.Ring?.Name == keyspace.Name => answer.FindMove(keyspace.Name.Value, watched) is not null,
 
-        // A node of version 0.3 names no ring, but a lookup of the client may have found another.
+        // The answer names no ring, but a lookup of the client may have found another.
         ReadStatus.Ok => keyspace.Binding.Known?.Id != watched,
         ReadStatus.KeyspaceDeleted or ReadStatus.KeyspaceNotFound or ReadStatus.KeyspaceNotHeld => true,
         _ => false,

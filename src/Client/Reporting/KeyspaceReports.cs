@@ -9,7 +9,7 @@ namespace Quicksilver.Client;
 /// </summary>
 internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient client, ClientReports reports) : IReportSource
 {
-    /// <summary>The watch of a table notices staging by itself, except at a node of version 0.3.</summary>
+    /// <summary>The watch of a table notices staging by itself.</summary>
     private const int ChecksPerLookupWithTable = 6;
 
     private readonly Lock _gate = new();

@@ -249,7 +249,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
             var call = shard is { } to ? link.Node.CommitAsync(to, request) : link.Node.CommitKeyspacesAsync(request);
             var answer = await call.AsTask().WaitOrAbandonAsync(link).ConfigureAwait(false);
 
-            // A hub of an older build commits whatever history a write names.
+            // The session may have learned of a restore while the write was in flight.
             answer = session.HasLeft(answer.Context) ? ReplacedHub.Revoke(answer) : answer;
             session.Follow(answer.Context);
             writes?.Learn(link, answer);

@@ -98,7 +98,7 @@ internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceN
     public ReadDecision OnNotAdmitted(QuicksilverException e, in Deadline deadline) =>
         TryPause(deadline) ?? new(ReadStep.Fail, Failure: new(e.Code, e.Message, WriteOutcome.NotAWrite, e));
 
-    /// <summary>Nodes of older builds answer from a history that the session has left.</summary>
+    /// <summary>The session may have left the history of an answer while the read was in flight.</summary>
     private readonly bool IsOfReplacedHistory(AnswerContext context) =>
         options is { Consistency: not ReadConsistency.Eventual, IsContinuation: false } && session?.HasLeft(context) == true;
 

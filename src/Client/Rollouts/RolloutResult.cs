@@ -31,7 +31,7 @@ internal sealed record RolloutResult(string? Name, IReadOnlyList<RolloutDoubt> D
         return new(doubts.Count > 0 ? "passedWithDoubts" : "passed", doubts);
     }
 
-    /// <summary>The only doubts that a hub of version 0.6 has.</summary>
+    /// <summary>For a stored state without <see cref="RolloutState.FinishedDoubts"/>.</summary>
     private static List<RolloutDoubt> WithoutRequests(RolloutState state) =>
         [.. (state.RingsWithoutRequests ?? []).Select(RolloutDoubt.WithoutRequests)];
 }

@@ -132,38 +132,14 @@ internal sealed class StagedReads(
         return keys;
     }
 
-    /// <summary>Null at a node that knows no <see cref="ScanFlags.Rollout"/>, if the caller may not read the state's row either.</summary>
+    /// <summary>Null if this build cannot read the state.</summary>
     public async Task<RolloutState?> ReadStateAsync()
     {
         ScanRequest Request() =>
             new(client.SessionState.Require(s_read), new(prefix), default, default, 1, default) { Flags = ScanFlags.Rollout };
-        try
-        {
-            var answer = await Copy.ReadAsync((found, node) => node.ScanAsync(found.Id, Request()), s_read, client.Requests.Begin(), stop)
-                .ConfigureAwait(false);
-            return RolloutState.Read(answer.Rows.Span);
-        }
-        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.InvalidRequest)
-        {
-            return await ReadStateRowAsync().ConfigureAwait(false);
-        }
-    }
-
-    private async Task<RolloutState?> ReadStateRowAsync()
-    {
-        Copy.Binding.MoveTo(await client.Catalog.FindAsync(name, s_read, stop).ConfigureAwait(false));
-        try
-        {
-            var rows = client.Keyspace(RolloutNames.Keyspace.Value);
-            var row = await rows.GetAsync(Staged + RolloutNames.StateSuffix, s_read, stop).ConfigureAwait(false);
-            return row is null ? RolloutState.None : RolloutState.Read(row.Value.Span);
-        }
-        catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e))
-        {
-            // The right to the row ends with the staging.
-            var stable = await client.Catalog.FindAsync(RolloutNames.Stable(Staged), s_read, stop).ConfigureAwait(false);
-            return stable is null ? RolloutState.None : null;
-        }
+        var answer = await Copy.ReadAsync((found, node) => node.ScanAsync(found.Id, Request()), s_read, client.Requests.Begin(), stop)
+            .ConfigureAwait(false);
+        return RolloutState.Read(answer.Rows.Span);
     }
 
     /// <summary>True if the table follows one of the first rings.</summary>

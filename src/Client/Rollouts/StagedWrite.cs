@@ -84,8 +84,7 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
         if (state is null)
         {
             throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied,
-                $"This node's version shows a rollout only to credentials that may read all of '{reads.Staged}'. Upgrade the node.");
+                QuicksilverErrorCode.InvalidRequest, $"This client cannot read the rollout of '{reads.Staged}'. Upgrade its package.");
         }
 
         if (IsDiscarded(state) || (state.Phase == RolloutPhase.Discarding && !hasPassed))

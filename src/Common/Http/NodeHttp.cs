@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// Makes every client of the HTTP port of a node. The defaults are the rule of docs/proxies.md. An option keeps what a released caller
+/// Makes every client of the HTTP port of a node. The defaults are the rule of docs/proxies.md. An option keeps what an existing caller
 /// does differently, so a new caller sets none.
 /// </summary>
 internal sealed record NodeHttp

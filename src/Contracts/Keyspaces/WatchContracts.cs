@@ -19,10 +19,7 @@ public sealed record WatchRequest(
     /// <summary>Also who made each change, and when. A principal needs the right to write all of the keys, or to audit.</summary>
     [Id(5)] public bool WithAuthors { get; init; }
 
-    /// <summary>
-    /// Keys with one of these prefixes are wanted, too: each as <c>bytes</c>. Builds that do not know it answer for <see cref="Prefix"/> alone, so the caller
-    /// checks <see cref="WatchAnswer.HasMorePrefixes"/>.
-    /// </summary>
+    /// <summary>Keys with one of these prefixes are wanted, too: each as <c>bytes</c>.</summary>
     [Id(6)] public Payload MorePrefixes { get; init; }
 
     /// <summary>The name that the watch follows. If it stands for another copy, the node answers at once and without changes.</summary>
@@ -45,7 +42,7 @@ public sealed record WatchAnswer(
 {
     /// <summary>
     /// For each revision of <see cref="Changes"/> in their order: log time <c>varint</c>, and the principal as <c>bytes</c>, empty for who was trusted with
-    /// everything. Empty where nobody asked for it, and from builds that do not know it.
+    /// everything. Empty where nobody asked for it.
     /// </summary>
     [Id(6)] public Payload Authors { get; init; }
 
@@ -55,10 +52,10 @@ public sealed record WatchAnswer(
     /// </summary>
     [Id(7)] public Payload Guards { get; init; }
 
-    /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>, and the answer is for them, too.</summary>
+    /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>. A client of version 0.7 fails such a watch without it.</summary>
     [Id(8)] public bool HasMorePrefixes { get; init; }
 
-    /// <summary>Why the node may lack changes. Nodes of version 0.5 and earlier do not tell.</summary>
+    /// <summary>Why the node may lack changes.</summary>
     [Id(30)] internal Staleness Staleness { get; init; }
 
     /// <summary>The copy to which the watch of a name must move, or null. A node that is behind the watch does not decide that.</summary>

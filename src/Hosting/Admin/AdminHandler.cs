@@ -14,6 +14,12 @@ namespace Quicksilver.Hosting;
 internal sealed class AdminHandler(NodeContext node, AdminTargets targets, RelayTable table, RelayedBackups backups, AdminLog log)
     : IAdminNode
 {
+    /// <summary>The <c>qs</c> of version 0.7 calls these grains only if the answer lists them.</summary>
+    private static readonly Dictionary<string, bool> s_grainTypes = new[]
+    {
+        IAccessGrain.Type, IAdminGrain.Type, IIdentityGrain.Type, IOverviewGrain.Type, IReportGrain.Type, IRosterGrain.Type, ISummaryGrain.Type,
+    }.ToDictionary(type => type, _ => true);
+
     private readonly AdminGate _gate = new(node);
 
     public async Task<Reached> ReachAsync(
@@ -27,7 +33,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Relay
             return new()
             {
                 Gateway = gateway, Node = session.Hello.Node.Value, Region = session.Hello.Region.Value, Role = (uint)session.Hello.Role,
-                Grains = { session.GrainTypes!().ToDictionary() }, OwnGateway = targets.OwnGateway,
+                Grains = { s_grainTypes }, OwnGateway = targets.OwnGateway,
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
@@ -11,7 +10,7 @@ namespace Quicksilver.Hosting;
 /// <summary>The nodes that this node reaches for administration, with its own certificate. Safe for concurrent use.</summary>
 /// <remarks>Invariant: it connects only to an address that a node has named, never to one that only a caller has named.</remarks>
 internal sealed class AdminTargets(
-    NodeSettings settings, INodeMonitor monitor, IGrainFactory grains, IClusterManifestProvider manifests, TimeProvider time)
+    NodeSettings settings, INodeMonitor monitor, IGrainFactory grains, TimeProvider time)
     : IAsyncDisposable
 {
     /// <summary>With more addresses, all are forgotten and learned again.</summary>
@@ -29,10 +28,7 @@ internal sealed class AdminTargets(
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.OrdinalIgnoreCase);
     private readonly LinkCache _links = new(gateways => Open(gateways, settings, time), time);
     private readonly LinkSession _self = new(
-        new GrainCalls(grains), new("", "", settings.NodeId, settings.Region, settings.Role, []), settings.GatewayText, default)
-    {
-        GrainTypes = new GrainManifests(manifests).Read,
-    };
+        new GrainCalls(grains), new("", "", settings.NodeId, settings.Region, settings.Role, []), settings.GatewayText, default);
 
     public string OwnGateway => _self.Gateway;
 

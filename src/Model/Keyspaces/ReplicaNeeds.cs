@@ -30,7 +30,7 @@ internal sealed record ReplicaNeeds(Subscription Named, Subscription Whole)
 
     /// <summary>What to do about a replica that lacks the rings of a keyspace.</summary>
     public static string AdviceFor(string staged) =>
-        $"Upgrade it and its upstreams, or add '{RolloutNames.AnyRing(staged)}' and '{RolloutNames.Keyspace}' to their setting Keyspaces.";
+        $"Add '{RolloutNames.AnyRing(staged)}' and '{RolloutNames.Keyspace}' to the setting Keyspaces, there and at its upstreams.";
 
     /// <summary>The named keyspaces, and those of the others that a store has already.</summary>
     public Subscription Keeping(Subscription held) => Named.IsAll ? Named : FirstOf(Named.Patterns!.Union(Whole.Common(held).Patterns!));

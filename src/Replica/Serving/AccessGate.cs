@@ -19,7 +19,7 @@ internal sealed class AccessGate(NodeContext node)
     // What the node cannot judge it will not judge a moment later either: NotYet is told at once, where clients try again after Unavailable.
     public static readonly ReadRefusal NotHeld = new(
         ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. "
-        + "Upgrade its upstreams, or add it to Quicksilver:Keyspaces there and here");
+        + "Add it to Quicksilver:Keyspaces here and at its upstreams");
 
     private readonly AccessPolicies _policies = node.Store.Access;
     private readonly AccessHistory _history = new(node.Store.Access);

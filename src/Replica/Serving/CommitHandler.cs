@@ -16,8 +16,7 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     private const int MaxWrapperBytes = 128;
 
     private const string NeedsCredential =
-        "The hub cannot check the key of this change of access rights, because a node on its route is older than version 0.3. "
-        + "Upgrade that node, or use a hub node.";
+        "The hub cannot check the key of this change of access rights, because the request names none. Send it to a hub node.";
 
     private readonly AccessGate _access = new(node);
     private readonly SetWriter _sets = new(node);

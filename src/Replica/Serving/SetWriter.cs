@@ -72,7 +72,7 @@ internal sealed class SetWriter(NodeContext node)
 
         var together = PrincipalSet.Of(needed);
         return CommitHandler.CanWrap(together.Principal, bytes)
-            ? new(bytes, author, ranked.Take(MaxRanked).Prepend(together)) { NeedsSet = true }
+            ? new(bytes, author, ranked.Take(MaxRanked).Prepend(together))
             : new(bytes, author, ranked.Take(MaxRanked)) { Refusal = TooMany };
     }
 
@@ -82,9 +82,7 @@ internal sealed class SetWriter(NodeContext node)
         public Queue<Member> Candidates { get; } = new(candidates);
 
         /// <summary>Replaces the hub's denial, which knows only one member.</summary>
-        public CommitOutcome? Refusal { get; set; }
-
-        public bool NeedsSet { get; init; }
+        public CommitOutcome? Refusal { get; init; }
 
         /// <summary>The most telling one so far.</summary>
         public CommitOutcome Outcome { get; private set; } = CommitOutcome.CredentialRefused;
@@ -95,12 +93,7 @@ internal sealed class SetWriter(NodeContext node)
 
         public void Take(CommitOutcome outcome)
         {
-            if (PrincipalSet.Is(Candidates.Dequeue().Principal) && NeedsSet && outcome.IsCredentialRefused)
-            {
-                // If the hub accepts the credential of a member afterwards, it has version 0.3.
-                Refusal = CommitOutcome.Denied(PrincipalSet.NeedsLevel);
-            }
-
+            Candidates.Dequeue();
             var verdict = VerdictOf(outcome);
             if (verdict > VerdictOf(Outcome))
             {

@@ -5,10 +5,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
 
-/// <summary>
-/// A real node behind the connection of another client. It counts the requests beside a table's watch, and rejects the scan for a
-/// rollout as a released node does.
-/// </summary>
+/// <summary>A real node behind the connection of another client. It counts the requests beside a table's watch.</summary>
 internal sealed class ObservedLink(QuicksilverClient inner) : ILink, INodeCalls
 {
     private int _requests;
@@ -63,7 +60,7 @@ internal sealed class ObservedLink(QuicksilverClient inner) : ILink, INodeCalls
         Counted.GetManyAsync(shard, request, cancellation);
 
     public ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
-        Counted.ScanAsync(keyspace, request.Flags == ScanFlags.Rollout ? request with { Flags = (ScanFlags)128 } : request, cancellation);
+        Counted.ScanAsync(keyspace, request, cancellation);
 
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
         (request.MaxWait == TimeSpan.Zero ? Counted : Node).WatchAsync(keyspace, request, cancellation);

@@ -189,13 +189,12 @@ public sealed class StagedWaitTests(StagedReaders readers) : IClassFixture<Stage
     }
 
     [Fact]
-    public async Task Callers_share_one_check_and_an_older_node_refuses_the_reader_of_a_prefix_clearly()
+    public async Task Callers_share_one_check()
     {
         await using var link = new ObservedLink((QuicksilverClient)readers.Clients["prefix"]);
         await using var client = link.NewClient();
         await using var table = await OpenAsync(client, "a/");
         var revision = await PutAsync("a/k", 2);
-        Assert.Matches("AccessDenied.*Upgrade the node", await DescribeAsync(table, revision));
         await PassAsync(1);
         await table.HasAsync("a/k", 2);
         var before = link.Requests;

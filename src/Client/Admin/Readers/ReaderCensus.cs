@@ -96,11 +96,6 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
     private static async Task<(NodeStatus Node, ReadersAnswer? Answer, string Why)> AskAsync(
         ClusterWalk walk, NodeStatus node, KeyspaceName keyspace, CancellationToken cancellation)
     {
-        if (node.Readers is null)
-        {
-            return (node, null, "It, or the node through which it is reached, runs an older version, which takes no reports.");
-        }
-
         try
         {
             return (node, await walk.GrainOf<IReadersGrain>(node).Of(keyspace).AsTask().WaitAsync(cancellation).ConfigureAwait(false), "");
