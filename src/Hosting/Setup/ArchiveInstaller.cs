@@ -53,7 +53,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
                 nodes.Add(await InstalledNode.ReadAsync(service, archive, _folder.Location));
             }
 
-            await PlaceAsync(archive, services, guarded: args is [_] ? nodes : []);
+            await PlaceAsync(archive, services, nodes, isForced: args is [_, _]);
             await UnitFile.UpdateInstalledAsync(output);
         }
 
@@ -89,7 +89,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
                 + $"run 'sudo {archive.Root}/quicksilver install'. To keep its build, repeat this command with the installed quicksilver.");
         }
 
-        await PlaceAsync(archive, [], []);
+        await PlaceAsync(archive, [], [], isForced: false);
         return _folder.Node;
     }
 
@@ -118,8 +118,8 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         }
     }
 
-    /// <param name="guarded">The nodes whose restart must not cost the hub its majority.</param>
-    private async Task PlaceAsync(ArchiveFolder archive, List<SystemdService> services, List<InstalledNode> guarded)
+    /// <param name="isForced">True if the restart may cost the hub its majority.</param>
+    private async Task PlaceAsync(ArchiveFolder archive, List<SystemdService> services, List<InstalledNode> nodes, bool isForced)
     {
         try
         {
@@ -131,7 +131,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
             else
             {
                 _folder.Stage(archive);
-                await RequireMajorityAsync(archive, guarded);
+                await RequireSafeRestartAsync(archive, nodes, isForced);
                 await ReplaceAsync(services);
             }
         }
@@ -143,15 +143,23 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         _folder.Link();
     }
 
-    private async Task RequireMajorityAsync(ArchiveFolder archive, List<InstalledNode> nodes)
+    private async Task RequireSafeRestartAsync(ArchiveFolder archive, List<InstalledNode> nodes, bool isForced)
     {
         List<LocalMember> running = [];
         foreach (var node in nodes)
         {
-            if (node.Member is { } member && await Systemctl.ShowAsync(node.Service.Unit, "MainPID") != "0")
+            // A stopped node passes, so that a cluster of any age can be upgraded while all its nodes are stopped.
+            if (await Systemctl.ShowAsync(node.Service.Unit, "MainPID") == "0")
             {
-                running.Add(member);
+                continue;
             }
+
+            if (await new VersionCheck(output, time).FindObstacleAsync(node.Gateway, node.Certificate) is { } cause)
+            {
+                throw new SetupException($"Nothing was installed, because {cause}", ExitCode.Error);
+            }
+
+            running.AddRange(node.Member is { } member && !isForced ? [member] : []);
         }
 
         if (await new MajorityCheck(output, time).FindObstacleAsync(running) is { } obstacle)

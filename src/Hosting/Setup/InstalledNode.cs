@@ -9,6 +9,9 @@ namespace Quicksilver.Hosting;
 /// <param name="Certificate">Null without TLS.</param>
 internal sealed record InstalledNode(SystemdService Service, string Http, CertificateFiles? Certificate)
 {
+    /// <summary>Its gateway port, as this machine reaches it.</summary>
+    public required string Gateway { get; init; }
+
     /// <summary>Null unless it is a hub node.</summary>
     public LocalMember? Member { get; init; }
 
@@ -45,6 +48,7 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
             var settings = SettingsReader.Read(configuration, "Production").Nodes[0];
             return new(service, new IPEndPoint(settings.LocalAddress, settings.Ports.Http).ToString(), settings.Certificate)
             {
+                Gateway = new IPEndPoint(settings.LocalAddress, settings.Ports.Gateway).ToString(),
                 Member = LocalMember.Of(settings),
             };
         }

@@ -92,6 +92,7 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             Leader = leader?.Node.Value,
             Members = leader?.Members,
             HubNodes = hubNodes.DistinctBy(node => node.Node).ToDictionary(node => node.Node.Value, MemberOf),
+            UpgradeObstacle = RollingUpgrade.FindObstacle(walk.Nodes),
             AwaitingRepair = [.. walk.ToInspection().Starting.Where(node => node.AwaitsRepair).Select(node => node.Node.Value)],
             Absent = [.. absent.Union(unseen)],
             ClustersOfRegions = RestoreRules.ClustersOfRegions(walk.Nodes),

@@ -20,6 +20,9 @@ internal sealed record ClusterView
     /// <summary>What keeps the nodes of this release from being one cluster that replicates, with all its copies.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>Why the nodes cannot be upgraded one at a time, to be read after "because"; null if they can.</summary>
+    public string? UpgradeObstacle { get; init; }
+
     /// <summary>Hub members that have lost their data.</summary>
     public IReadOnlyList<string> AwaitingRepair { get; init; } = [];
 

@@ -27,6 +27,11 @@ internal static class RolloutPlanner
                 + "needs, so the change goes no further. Raise resources.limits.memory; the default is 1Gi.")];
         }
 
+        if (outdated.Count > 0 && view.UpgradeObstacle is { } obstacle)
+        {
+            return [new Step.Refuse($"No pod is replaced, because {obstacle}")];
+        }
+
         // Otherwise a wrong image or setting could not be taken back.
         if (outdated.FindAll(one => IsUseless(one.Pod, one.Set.Spec, sets, view)) is [_, ..] useless)
         {

@@ -40,6 +40,16 @@ public sealed class PlannerTests
     }
 
     [Fact]
+    public void No_pod_is_replaced_in_a_cluster_that_is_too_old()
+    {
+        var view = View(3) with { UpgradeObstacle = "it is too old." };
+        Assert.Equal(
+            "No pod is replaced, because it is too old.",
+            Only(view, Hub(3, "old ready", "old ready", "old ready"), Region("old ready", "old stopped")));
+        Assert.Empty(Plan(view, Hub(3, "ready", "ready", "ready"), Region("ready", "ready")));
+    }
+
+    [Fact]
     public void A_change_that_breaks_one_pod_reaches_no_other_and_can_be_taken_back()
     {
         var hub = Hub(3, "old ready", "old ready", "old ready");

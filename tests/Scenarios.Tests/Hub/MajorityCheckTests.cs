@@ -48,6 +48,8 @@ public sealed class MajorityCheckTests
             new MajorityCheck(said, TimeProvider.System).FindObstacleAsync([LocalMember.Of(cluster.SettingsOf("hub-0"))!]);
 
         await Eventually.TrueAsync(async () => await CheckAsync() is null, "no obstacle in a whole hub", Stop);
+        var own = LocalMember.Of(cluster.SettingsOf("hub-0"))!;
+        Assert.Null(await new VersionCheck(said, TimeProvider.System).FindObstacleAsync(own.Gateway, own.Certificate));
         Assert.Empty(said.ToString());
         await cluster.StopAsync("hub-2");
         await Eventually.TrueAsync(
