@@ -10,7 +10,7 @@ namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
 /// Goal: data that a released build has written opens whole, and programs that were made for the last one keep working. Method: today's development cluster as
-/// a process, on a copy of that data, one for all of these tests; the released programs as processes of their own.
+/// a process, on a copy of that data, shared by these tests. <see cref="UpgradeStageTests"/> runs the released programs as processes.
 /// </summary>
 [Collection(nameof(CompatibilityTests))] // Beside another cluster both would wait for the same processors.
 public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedData>
@@ -34,15 +34,16 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>
-    /// A cluster for each build would be too slow for the fast tests. They open the first and the last, and <see cref="ReleasedFeatureTests"/>
-    /// the hub's data of the others.
-    /// </summary>
-    public static IEnumerable<TheoryDataRow<string>> Data =>
-        ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 && name != ReleasedBuild.Names[^1] });
+    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
+
+    /// <summary>An export takes a process for each keyspace, so the soak has the builds between the first and the last.</summary>
+    public static IEnumerable<TheoryDataRow<string>> Exported =>
+        ReleasedBuild.Names.Select(name => new TheoryDataRow<string>(name) { Explicit = !IsShared(name) });
+
+    private static bool IsShared(string build) => build == ReleasedBuild.Names[0] || build == Releases.Last;
 
     [Theory]
-    [MemberData(nameof(Data))]
+    [MemberData(nameof(Builds))]
     public async Task Data_of_a_released_build_opens_whole_and_writes_go_on_at_the_next_revision(string build)
     {
         var opened = await data.OfAsync(build, Stop);
@@ -56,10 +57,12 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         Assert.All(opened.Nodes, node => Assert.Equal(0, node.FullCopies));
         Assert.Equal(ReleasedBuild.HasShards(build), opened.Nodes.Single(node => node.Node.Value == "us-0").Shards is { ShardCount: > 0 });
         Assert.Equal(opened.Build.Verified.Revision.Value + 1, opened.First.Revision.Value);
+        Assert.Equal(FeatureLevels.Baseline, opened.Nodes.Single(node => node.Node.Value == "hub-0").FeatureLevel);
+        await (IsShared(build) ? Task.CompletedTask : data.CloseAsync(build));
     }
 
     [Theory]
-    [MemberData(nameof(Data))]
+    [MemberData(nameof(Exported))]
     public async Task Data_of_a_released_build_is_exported_as_that_build_exported_it(string build)
     {
         var opened = await data.OfAsync(build, Stop);
@@ -73,18 +76,6 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
             Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
             Assert.Equal(await File.ReadAllLinesAsync(expected, Stop), await File.ReadAllLinesAsync(file, Stop));
         }
-    }
-
-    [Fact]
-    public async Task An_application_with_a_released_client_works_with_todays_nodes()
-    {
-        using var released = new ReleasedBuild(Releases.Last);
-        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
-        await using var application = released.Start("application", opened.Cluster.Gateway("eu"), "released-client");
-        var code = await application.WaitAsync(Stop);
-
-        Assert.True(code == 0, application.Errors);
-        Assert.Equal(Seen, application.Output.TrimEnd());
     }
 
     [Fact]
@@ -110,12 +101,6 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         using var released = new ReleasedBuild(Releases.Last);
         var cluster = (await data.OfAsync(released.Name, Stop)).Cluster;
         await using var admin = cluster.Connect("hub", Eventually.Deadline);
-        string[] upgrade = ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"];
-        await using (var qs = ChildProcess.Start("Quicksilver.Cli", "qs", upgrade))
-        {
-            Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
-        }
-
         var (rollouts, next) = (new RolloutClient(admin), admin.Keyspace("staged.next"));
         await admin.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: Stop);
         await admin.Catalog.CreateAsync("staged", cancellation: Stop);
@@ -149,14 +134,5 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         }
 
         Array.ForEach(hosts, host => host.Dispose());
-    }
-
-    /// <summary>The fast tests run one command of that <c>qs</c>, in <see cref="ReleasedFeatureTests"/>.</summary>
-    [Fact(Explicit = true)]
-    public async Task A_released_qs_works_with_todays_nodes()
-    {
-        using var released = new ReleasedBuild(Releases.Last);
-        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
-        await QsTour.WorksAsync(args => released.Start("qs", [.. args, "--gateway", opened.Cluster.Gateway("us")]), "first", 3, Stop);
     }
 }

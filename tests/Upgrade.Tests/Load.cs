@@ -22,15 +22,15 @@ internal sealed class Load : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _enough = new();
-    private readonly ConcurrentDictionary<string, string> _acknowledged = [];
+    private readonly ConcurrentDictionary<string, string> _acknowledged;
     private readonly IReadOnlyList<QuicksilverClient> _clients;
     private readonly int[] _written;
     private readonly Task _sessions;
     private TimeSpan _longest;
 
-    private Load(IReadOnlyList<QuicksilverClient> clients)
+    private Load(IReadOnlyList<QuicksilverClient> clients, Dictionary<string, string> earlier)
     {
-        _clients = clients;
+        (_clients, _acknowledged) = (clients, new(earlier));
         _written = new int[clients.Count];
         _sessions = Task.WhenAll(clients.Select((client, session) => Task.Run(() => RunAsync(client, session))));
     }
@@ -40,7 +40,9 @@ internal sealed class Load : IAsyncDisposable
     {
         await clients[0].Catalog.CreateAsync(Keyspace, cancellation: stop);
         await clients[0].Catalog.CreateAsync(OtherKeyspace, cancellation: stop);
-        return new(clients);
+
+        // A recorded hub has the keys of its own load.
+        return new(clients, await ReadAllAsync(clients[0], stop));
     }
 
     public int Written => _acknowledged.Count;
@@ -67,16 +69,13 @@ internal sealed class Load : IAsyncDisposable
     }
 
     /// <summary>All that was acknowledged is there, and nothing else.</summary>
-    public async Task IsThereAsync(QuicksilverClient client, CancellationToken stop)
-    {
-        var rows = new Dictionary<string, string>();
-        await foreach (var row in client.Keyspace(Keyspace).ScanAsync(new() { PageSize = 5_000, Read = ReadOptions.Linearizable }, stop))
-        {
-            rows.Add(row.Key.ToString(), row.Entry.Text);
-        }
+    public async Task IsThereAsync(QuicksilverClient client, CancellationToken stop) => Assert.Equal(
+        _acknowledged.OrderBy(pair => pair.Key, StringComparer.Ordinal),
+        (await ReadAllAsync(client, stop)).OrderBy(pair => pair.Key, StringComparer.Ordinal));
 
-        Assert.Equal(_acknowledged.OrderBy(pair => pair.Key, StringComparer.Ordinal), rows.OrderBy(pair => pair.Key, StringComparer.Ordinal));
-    }
+    private static ValueTask<Dictionary<string, string>> ReadAllAsync(QuicksilverClient client, CancellationToken stop) =>
+        client.Keyspace(Keyspace).ScanAsync(new() { PageSize = 5_000, Read = ReadOptions.Linearizable }, stop)
+            .ToDictionaryAsync(row => row.Key.ToString(), row => row.Entry.Text, cancellationToken: stop);
 
     /// <summary>While the load runs: a node serves every value that was acknowledged before, by its own reads.</summary>
     public async Task HasAllAsync(QuicksilverClient client, CancellationToken stop)

@@ -15,12 +15,24 @@ internal sealed class MixedCluster : IAsyncDisposable
     public ProcessCluster Cluster { get; }
 
     /// <summary>Starts all nodes as a released build.</summary>
-    public static async Task<MixedCluster> StartAsync(ReleasedBuild build, int replicas, CancellationToken stop, bool isSecured = false)
+    /// <param name="killed">The release whose killed hub the members continue; null for a new hub.</param>
+    public static async Task<MixedCluster> StartAsync(
+        ReleasedBuild build, int replicas, CancellationToken stop, bool isSecured = false, string? killed = null)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(
             stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? [],
-            prepare: isSecured ? nodes => Task.Run(() => nodes.Layout.Nodes.ToList().ForEach(node => nodes.Secure(node.Node)), stop) : null);
+            place: killed is null ? null : RecordedHubTests.AtRecordedAddresses,
+            prepare: nodes =>
+            {
+                if (killed is not null)
+                {
+                    ReleasedBuild.Unpack(killed, "killed", Path.GetDirectoryName(nodes.DataOf("hub-0"))!);
+                }
+
+                nodes.Layout.Nodes.Where(_ => isSecured).ToList().ForEach(node => nodes.Secure(node.Node));
+                return Task.CompletedTask;
+            });
         Assert.Equal(cluster.Nodes.Layout.Nodes.Count, builds.Count);
         return new(cluster, builds);
     }

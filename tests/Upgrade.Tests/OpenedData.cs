@@ -13,7 +13,7 @@ public sealed class OpenedData : IAsyncDisposable
 
     /// <param name="Build">The data of the release, without its programs.</param>
     /// <param name="Verification">How all nodes compared before anything was written.</param>
-    /// <param name="Nodes">What they said of themselves then.</param>
+    /// <param name="Nodes">What they said of themselves when the hub had raised its level.</param>
     /// <param name="First">The first write.</param>
     public sealed record Opened(ReleasedBuild Build, DevelopmentProcess Cluster, Verification Verification, IReadOnlyList<NodeStatus> Nodes, CommitResult First);
 
@@ -51,21 +51,29 @@ public sealed class OpenedData : IAsyncDisposable
         // Each node has some seconds to answer, and the regions may not have had the time yet to connect to the hub. Nothing is written meanwhile.
         var verification = await Eventually.AnswerAsync(
             () => inspector.VerifyAsync(stop), "three nodes that can be compared", stop, seen => seen.Nodes.Count == 3 && seen.Nodes.All(node => node.Problem is null));
-        var nodes = (await Eventually.AnswerAsync(() => inspector.StatusAsync(stop), "the state of three nodes", stop, seen => seen.Nodes.Count == 3)).Nodes;
+        var nodes = (await Eventually.AnswerAsync(
+            () => inspector.StatusAsync(stop), "three nodes and a raised hub", stop,
+            seen => seen.Nodes.Count == 3 && seen.Nodes.Any(node => node.FeatureLevel >= Model.FeatureLevels.Baseline))).Nodes;
         await using var client = cluster.Connect("hub", Eventually.Deadline);
         return new(build, cluster, verification, nodes, await client.Catalog.CreateAsync("first", cancellation: stop));
     }
 
+    /// <summary>Stops a cluster that no other test is expected to need. The tests of a class run one after another.</summary>
+    public async Task CloseAsync(string name)
+    {
+        if (_opened.Remove(name, out var opened) && opened.IsCompletedSuccessfully)
+        {
+            var (build, cluster, _, _, _) = await opened;
+            await cluster.DisposeAsync();
+            build.Dispose();
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
-        foreach (var opened in _opened.Values)
+        foreach (var name in _opened.Keys.ToList())
         {
-            if (opened.IsCompletedSuccessfully)
-            {
-                var (build, cluster, _, _, _) = await opened;
-                await cluster.DisposeAsync();
-                build.Dispose();
-            }
+            await CloseAsync(name);
         }
     }
 }

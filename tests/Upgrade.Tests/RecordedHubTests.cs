@@ -1,5 +1,6 @@
 using Quicksilver.Client;
 using Quicksilver.Cluster.Tests;
+using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -66,13 +67,18 @@ public sealed class RecordedHubTests
         return (store.Progress, log.ReadAll().Last().Index);
     }
 
+    /// <summary>The Raft logs have the addresses of the recording.</summary>
+    internal static ClusterOptions AtRecordedAddresses(ClusterOptions options) =>
+        options with { Addresses = ["127.240.0.1", "127.240.0.2", "127.240.0.3"], BasePort = 29_100 };
+
+    /// <summary>Waits until each member has applied the entry that raises an old hub.</summary>
+    internal static Task AwaitBaselineAsync(ProcessCluster cluster) => Task.WhenAll(cluster.Nodes.Hubs.Select(hub => Eventually.AnswerAsync(
+        () => cluster.StatusAsync(hub, Stop), $"the baseline at {hub}", Stop, status => status.FeatureLevel == FeatureLevels.Baseline)));
+
     /// <param name="inspect">Gets the folder of the data directories, before a node starts.</param>
     private static Task<ProcessCluster> StartAsync(string release, string scene, Action<string>? inspect = null) =>
         ProcessCluster.StartAsync(
-            Stop, regions: [],
-
-            // The Raft logs have the addresses of the recording.
-            place: options => options with { Addresses = ["127.240.0.1", "127.240.0.2", "127.240.0.3"], BasePort = 29_100 },
+            Stop, regions: [], place: AtRecordedAddresses,
             prepare: nodes =>
             {
                 var data = Path.GetDirectoryName(nodes.DataOf("hub-0"))!;
@@ -81,7 +87,7 @@ public sealed class RecordedHubTests
                 return Task.CompletedTask;
             });
 
-    /// <summary>Checks that the members are equal and have each acknowledged write, and returns all entries of the load.</summary>
+    /// <summary>Checks that the members are raised and equal and have each acknowledged write, and returns all entries of the load.</summary>
     private static async Task<IEnumerable<Entry>> ReadAcknowledgedAsync(ProcessCluster cluster)
     {
         await using var client = cluster.Connect(ChildProcess.Limit);
@@ -92,6 +98,7 @@ public sealed class RecordedHubTests
 
         // A key is WRITER-NUMBER, and its value is WRITER.
         Assert.All(acknowledged, key => Assert.Equal(key.Split('-')[0], rows.GetValueOrDefault(key)?.Text));
+        await AwaitBaselineAsync(cluster);
         await cluster.EqualAsync(Stop);
         return rows.Values;
     }

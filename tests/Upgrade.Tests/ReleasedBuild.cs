@@ -55,10 +55,6 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>For a test that runs no program of the release. Nothing has to be compiled.</summary>
     public static ReleasedBuild DataOf(string name) => new(name, assemblies: null);
 
-    /// <summary>For a theory: the newest build in the integration tests, and the older ones in the soak.</summary>
-    public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>
-        names.Select(name => new TheoryDataRow<string>(name) { Explicit = name != Names[^1] });
-
     public string Name { get; }
 
     /// <summary>What its <c>qs verify</c> said of its data.</summary>

@@ -24,8 +24,6 @@ public sealed class ReleasedFeatureTests
 
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures)];
 
-    public static IEnumerable<TheoryDataRow<string>> Backups => ReleasedBuild.Rows(ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures));
-
     [Theory]
     [MemberData(nameof(Builds))]
     public async Task Data_of_a_released_build_keeps_its_rights_guards_and_large_values(string name)
@@ -54,7 +52,7 @@ public sealed class ReleasedFeatureTests
     }
 
     [Theory]
-    [MemberData(nameof(Backups))]
+    [MemberData(nameof(Builds))]
     public async Task Backup_of_a_released_build_restores_with_its_rights_guards_and_large_values(string name)
     {
         using var build = ReleasedBuild.DataOf(name);

@@ -46,7 +46,7 @@ public sealed class ReleasedRolloutTests
         Assert.Equal("old", await PriceAsync(admin, "running.ring2"));
         Assert.Equal(RolloutPhase.Held, (await rollouts.ReadAsync("held", ReadOptions.Linearizable, Stop)).Phase);
 
-        // One step at the feature level of the release, and one at today's.
+        // One step at the baseline, and one at today's level.
         await PassRingAsync(1);
         await RaiseLevelAsync(cluster, admin);
         await PassRingAsync(2);
@@ -88,12 +88,12 @@ public sealed class ReleasedRolloutTests
         Assert.Equal("company sub=job", rule!.Text.Trim());
     }
 
-    /// <summary>A secured hub needs a certificate mode first. The first attempt raises an old hub to the level that can store one.</summary>
+    /// <summary>A secured hub needs a certificate mode first.</summary>
     /// <remarks>The commands of <c>qs</c> would each wait for the regions that the data names.</remarks>
     private static async Task RaiseLevelAsync(ProcessCluster cluster, QuicksilverClient admin)
     {
         await using var hub = cluster.Administrator;
-        await hub.UpgradeAsync(Eventually.Deadline, Stop);
+        Assert.Contains("qs access certificates", await hub.UpgradeAsync(Eventually.Deadline, Stop), StringComparison.Ordinal);
         await admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(CertificateRow.Key, "all", cancellation: Stop);
         Assert.Null(await hub.UpgradeAsync(Eventually.Deadline, Stop));
     }

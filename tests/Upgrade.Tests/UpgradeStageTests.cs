@@ -7,9 +7,9 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: during a rolling upgrade every node serves, whichever builds it, its peers and the leader have. Method: a hub of three and a
-/// region of two as processes of the last release, under load. After each replaced node the leadership goes to a member of each build,
-/// and then each node is the only gateway of a client, and <c>qs</c> of both builds inspects the cluster.
+/// Goal: during a rolling upgrade every node serves, whichever builds it, its peers, the leader and the callers have. Method: a hub of
+/// three and a replica as processes of the last release, under load. After each replaced node, each node is the only gateway of a
+/// client. While one old member remains, a member of each build leads, and the programs of each build use a node of the other.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class UpgradeStageTests
@@ -17,37 +17,65 @@ public sealed class UpgradeStageTests
     /// <summary>For what a busy machine can disturb: the 5 s that <c>qs</c> gives each node, and the leadership during a check.</summary>
     private const int Attempts = 3;
 
+    private const string Replica = "eu-0";
+
     private static readonly string s_todaysVersion =
         typeof(QuicksilverClient).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>The order of the manual, and one in which released replicas have upgraded upstreams.</summary>
-    [Theory(Explicit = true)]
-    [InlineData("eu-0 eu-1 hub-0 hub-1 hub-2")]
-    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0")]
-    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order)
+    /// <param name="killed">The release whose hub the last release has taken over without <c>qs hub upgrade</c>; null for a new hub.</param>
+    /// <param name="isHubFirst">False for the order of the manual. Otherwise a released replica has upgraded upstreams.</param>
+    [Theory]
+    [InlineData(8, "07-626ad589", false)]
+    [InlineData(9, null, true)]
+    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(int level, string? killed, bool isHubFirst)
     {
         using var old = new ReleasedBuild(Releases.Last);
-        await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop, killed: killed);
+        var cluster = mixed.Cluster;
+        using var flags = await FlagApplications.StartAsync(old, cluster.Nodes[Replica].Http);
         await using var load = await mixed.LoadAsync(Stop);
+        var leader = await cluster.LeaderAsync(Stop);
+        var first = await cluster.StatusAsync(leader, Stop);
+        Assert.Equal(level, first.FeatureLevel);
 
-        foreach (var node in order.Split(' '))
+        string[] followers = [.. cluster.Nodes.Hubs.Where(hub => hub != leader)];
+        await ReplaceAsync(isHubFirst ? followers : [Replica, .. followers]);
+        await CheckWithLeaderAsync(mixed, old, leader, released: leader, upgraded: followers[0]);
+        Assert.Equal(CompatibilityTests.Seen, (await Application.RunAsync(cluster.Nodes[Replica].Gateway, "todays", Stop)).TrimEnd());
+
+        // Only an upgraded leader raises the level, and the old member applies that.
+        var later = await cluster.StatusAsync(leader, Stop);
+        Assert.True(later.Term != first.Term || later.FeatureLevel == level, $"The old leader has level {later.FeatureLevel}.");
+        await CheckWithLeaderAsync(mixed, old, followers[0], released: leader, upgraded: followers[1]);
+        await RecordedHubTests.AwaitBaselineAsync(cluster);
+        await ReplaceAsync(isHubFirst ? [leader, Replica] : [leader]);
+
+        await flags.CheckAsync("after");
+        await using (var application = old.Start("application", cluster.Nodes[Replica].Gateway, "released"))
         {
-            await mixed.ReplaceAsync(node, null, load, Stop);
-            foreach (var leader in mixed.Cluster.Nodes.Hubs.DistinctBy(mixed.IsUpgraded).ToList())
-            {
-                await CheckWithLeaderAsync(mixed, old, leader);
-                await load.ProgressAsync(Stop);
-            }
+            Assert.True(await application.WaitAsync(Stop) == 0, application.Errors);
+            Assert.Equal(CompatibilityTests.Seen, application.Output.TrimEnd());
         }
 
+        await QsTour.WorksAsync(args => mixed.StartQs(old, Replica, args), Load.OtherKeyspace, cluster.Nodes.Layout.Nodes.Count, Stop);
+        await RecordedHubTests.AwaitBaselineAsync(cluster);
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
+
+        async Task ReplaceAsync(string[] nodes)
+        {
+            foreach (var node in nodes)
+            {
+                await mixed.ReplaceAsync(node, null, load, Stop);
+                await WriteAndReadThroughEveryNodeAsync(mixed, $"{mixed}");
+            }
+        }
     }
 
     /// <summary>The checks count only if this member was the leader throughout, which its term shows.</summary>
-    private static async Task CheckWithLeaderAsync(MixedCluster mixed, ReleasedBuild old, string leader)
+    private static async Task CheckWithLeaderAsync(MixedCluster mixed, ReleasedBuild old, string leader, string released, string upgraded)
     {
         var cluster = mixed.Cluster;
         for (var attempt = 1; attempt <= Attempts; attempt++)
@@ -58,7 +86,8 @@ public sealed class UpgradeStageTests
 
             var stage = $"{mixed}, leader {leader}";
             await WriteAndReadThroughEveryNodeAsync(mixed, stage);
-            await InspectWithBothBuildsAsync(mixed, old, stage);
+            await InspectAsync(mixed, old, upgraded, stage);
+            await InspectAsync(mixed, null, released, stage);
 
             var after = await cluster.StatusAsync(leader, Stop);
             var isStable = before.RaftRole == Contracts.RaftRole.Leader && after.Term == before.Term;
@@ -113,27 +142,18 @@ public sealed class UpgradeStageTests
         }
     }
 
-    /// <summary>Through one gateway for each combination of role and build: <c>qs</c> must find the other nodes from there.</summary>
-    private static async Task InspectWithBothBuildsAsync(MixedCluster mixed, ReleasedBuild old, string stage)
+    /// <summary>The <c>qs</c> of a build must find the other nodes from one gateway.</summary>
+    private static async Task InspectAsync(MixedCluster mixed, ReleasedBuild? build, string gateway, string stage)
     {
-        var nodes = mixed.Cluster.Nodes.Layout.Nodes;
-        string[] names = [.. nodes.Select(node => node.Node).Order(StringComparer.Ordinal)];
-        foreach (var gateway in nodes.DistinctBy(node => (node.Role, mixed.IsUpgraded(node.Node))))
-        {
-            foreach (var build in (ReleasedBuild?[])[old, null])
-            {
-                var status = await RunAsync("status", build, gateway.Node);
-                Assert.Equal(names.Where(mixed.IsUpgraded),
-                    NamesOf(status.Where(node => node["version"]!.GetValue<string>() == s_todaysVersion)));
-                Assert.All(await RunAsync("verify", build, gateway.Node),
-                    node => Assert.Equal("equal", node["verdict"]!.GetValue<string>()));
-            }
-        }
+        string[] names = [.. mixed.Cluster.Nodes.Layout.Nodes.Select(node => node.Node).Order(StringComparer.Ordinal)];
+        var status = await RunAsync("status");
+        Assert.Equal(names.Where(mixed.IsUpgraded), NamesOf(status.Where(node => node["version"]!.GetValue<string>() == s_todaysVersion)));
+        Assert.All(await RunAsync("verify"), node => Assert.Equal("equal", node["verdict"]!.GetValue<string>()));
 
         static IEnumerable<string> NamesOf(IEnumerable<JsonNode> lines) =>
             lines.Select(line => line["node"]!.GetValue<string>()).Order(StringComparer.Ordinal);
 
-        async Task<List<JsonNode>> RunAsync(string command, ReleasedBuild? build, string gateway)
+        async Task<List<JsonNode>> RunAsync(string command)
         {
             for (var attempt = 1; ; attempt++)
             {

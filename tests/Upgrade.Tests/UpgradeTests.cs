@@ -12,31 +12,6 @@ public sealed class UpgradeTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
-    public async Task Nodes_are_upgraded_one_by_one_and_no_call_fails()
-    {
-        using var old = new ReleasedBuild(Releases.Last);
-        await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
-
-        // People upgrade in any order: programs may be newer than all nodes.
-        var gateway = mixed.Cluster.Nodes["eu-0"].Gateway;
-        Assert.Equal(CompatibilityTests.Seen, (await Application.RunAsync(gateway, "todays-client", Stop)).TrimEnd());
-        using var flags = await FlagApplications.StartAsync(old, mixed.Cluster.Nodes["eu-0"].Http);
-        await using var load = await mixed.LoadAsync(Stop);
-
-        // As the manual says: regions first, and the leader of the hub last.
-        var leader = await mixed.Cluster.LeaderAsync(Stop);
-        string[] order = ["eu-0", .. mixed.Cluster.Nodes.Hubs.Where(hub => hub != leader), leader];
-        foreach (var node in order)
-        {
-            await mixed.ReplaceAsync(node, null, load, Stop);
-        }
-
-        await flags.CheckAsync("after");
-        await mixed.FinishAsync(load, Stop);
-        await mixed.EndAsync(load, Stop);
-    }
-
-    [Fact(Explicit = true)]
     public async Task A_cluster_that_goes_back_restores_the_backup_that_was_made_in_between()
     {
         using var old = new ReleasedBuild(Releases.Last);
