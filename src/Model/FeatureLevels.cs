@@ -1,8 +1,8 @@
 namespace Quicksilver.Model;
 
 /// <summary>
-/// What each feature level adds. Members of two builds must apply an entry alike, so new behaviour waits for the hub's replicated level,
-/// which <c>qs hub upgrade</c> raises. Version 0.1 has level 3, and each later version one more.
+/// The levels at which apply has changed. Members of two builds must apply an entry alike, so apply follows the hub's replicated level,
+/// also when it replays old entries. Other code assumes <see cref="Baseline"/> (docs/internals/design/feature-levels.md).
 /// </summary>
 internal static class FeatureLevels
 {
@@ -12,9 +12,6 @@ internal static class FeatureLevels
     /// <summary>Apply checks the rights of principals.</summary>
     public const int Access = 2;
 
-    /// <summary>A hub member may be known by a DNS name.</summary>
-    public const int MemberNames = 2;
-
     /// <summary>Apply checks the guards of keyspaces.</summary>
     public const int Guards = 3;
 
@@ -23,18 +20,6 @@ internal static class FeatureLevels
 
     /// <summary>Apply rejects conditions that the log cannot decide, and roles that are too large for their principals.</summary>
     public const int StrictApply = 3;
-
-    /// <summary>A hub may have more than three members.</summary>
-    public const int FiveMembers = 4;
-
-    /// <summary>Hub members serve sharded regions.</summary>
-    public const int Shards = 4;
-
-    /// <summary>Hub members can hash a state as a sharded region stores it.</summary>
-    public const int StubHashes = 4;
-
-    /// <summary>Raft entries name the certificates of writers.</summary>
-    public const int CertificateAuthors = 4;
 
     /// <summary>A right to <c>*</c> does not permit a change of the guards or the shard tables.</summary>
     public const int GuardsByName = 4;
@@ -60,9 +45,6 @@ internal static class FeatureLevels
     /// <summary>Keyspaces can be staged.</summary>
     public const int Rollouts = 5;
 
-    /// <summary>The leader tells followers of a commit at once. Older members would close the connection.</summary>
-    public const int CommitNotices = 5;
-
     /// <summary>Principals may have the rights to maintain, to audit and to take backups.</summary>
     public const int AdminRights = 6;
 
@@ -75,17 +57,8 @@ internal static class FeatureLevels
     /// <summary>The hub's time can be set back.</summary>
     public const int TimeCorrections = 6;
 
-    /// <summary>Every version that can run the hub reads compressed blocks in a backup.</summary>
-    public const int CompressedBackups = 6;
-
-    /// <summary>Copies of a staged keyspace have its rights, shards and times to live.</summary>
-    public const int InheritingCopies = 6;
-
-    /// <summary>A rollout may require or ignore applications, and no order replaces another.</summary>
+    /// <summary>No order of a rollout replaces another.</summary>
     public const int RolloutLists = 6;
-
-    /// <summary>A rollout may have an approval, bake times of single rings, and a freeze.</summary>
-    public const int RolloutSteering = 7;
 
     /// <summary>The hub stores what <c>qs login</c> needs at an issuer.</summary>
     public const int LoginSettings = 7;
@@ -101,14 +74,17 @@ internal static class FeatureLevels
     /// </summary>
     public const int Machines = 8;
 
-    /// <summary>The plan of a rollout may be strict. An older leader would drop that option from the state.</summary>
-    public const int StrictRollouts = 9;
-
     /// <summary>Apply stops the writers of a staged keyspace while an order waits that discards only listed keys.</summary>
     public const int ListedDiscards = 9;
 
     /// <summary>A hub can be formed with limited certificates, and no deletion gives certificates all rights.</summary>
     public const int LimitedByDefault = 10;
+
+    /// <summary>Below this level, a leader takes no writes until it has raised the hub to <see cref="Baseline"/>.</summary>
+    public const int LowestWritable = 6;
+
+    /// <summary>A leader raises the hub to this level by itself. The last release can apply it, so users can still go back.</summary>
+    public const int Baseline = 9;
 
     /// <summary>The highest level that this build can apply.</summary>
     public const int Supported = 10;

@@ -38,7 +38,9 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         Sequencer = new(Raft, store, Clock, options, random(), time, loggers.CreateLogger<Sequencer>())
         {
             Rights = new(store, () => Applier, Clock), BeforeLeading = _clocks.BeforeLeadingAsync,
+            Features = commands => FeatureGate.Judge(commands, store.Progress.FeatureLevel, Levels!.Obstacle),
         };
+        Levels = new(raft.Self, options.SupportedFeatureLevel, store, Sequencer, this, time, _logger);
         Expiry = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ExpirySweeper>()) { OnStuck = Raft.RequestTransfer };
         LargeValues = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ValueSweeper>()) { OnStuck = Raft.RequestTransfer };
         Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>()) { OnStuck = Raft.RequestTransfer };
@@ -64,6 +66,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     internal RolloutDriver Rollouts { get; }
 
     internal IdleStamp IdleStamp { get; }
+
+    internal LevelRaiser Levels { get; }
 
     /// <summary>
     /// True once this member has had all that was committed: it led, or followed a leader. Stays true when the hub loses its leader. False again while the member copies
@@ -156,6 +160,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         LargeValues.Start();
         Rollouts.Start();
         IdleStamp.Start();
+        Levels.Start();
         _ = ReportAsync(Sequencer.Loop);
         _ = Raft.Fault.ContinueWith(fault => _fault.TrySetResult(fault.Result), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
@@ -209,15 +214,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
             CommandWriter.WriteFormCluster(form, id, cluster, history);
         }
 
-        var commands = new List<ReadOnlyMemory<byte>> { form.WrittenMemory };
-        for (var level = EntryApplier.FirstFeatureLevel + 1; level <= firstLevel; level++)
-        {
-            var raise = new ByteWriter();
-            CommandWriter.WriteRaiseFeatureLevel(raise, default, level);
-            commands.Add(raise.WrittenMemory);
-        }
-
-        return [.. commands];
+        return [form.WrittenMemory, .. LevelRaiser.CommandsFor(FeatureLevels.First, firstLevel)];
     }
 
     /// <inheritdoc/>
@@ -279,6 +276,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     public async Task StopAsync(CancellationToken cancellation)
     {
         await (_driver?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        await Levels.DisposeAsync().ConfigureAwait(false);
         await _changer.StopAsync().ConfigureAwait(false);
         await Expiry.StopAsync().ConfigureAwait(false);
         await LargeValues.StopAsync().ConfigureAwait(false);
@@ -295,6 +293,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
             await _driver.DisposeAsync().ConfigureAwait(false);
         }
 
+        await Levels.DisposeAsync().ConfigureAwait(false);
         await _mover.DisposeAsync().ConfigureAwait(false);
         await _changer.DisposeAsync().ConfigureAwait(false);
         await Expiry.DisposeAsync().ConfigureAwait(false);

@@ -144,13 +144,6 @@ public sealed class NodeStore : IDisposable
     /// <summary>Which keyspaces are staged.</summary>
     internal RolloutPolicies Rollouts { get; } = new();
 
-    /// <summary>The hub has at least this feature level. It is not in the change log, so a replica learns it when it connects.</summary>
-    internal int HubFeatureLevel
-    {
-        get => Math.Max(field, Progress.FeatureLevel);
-        set;
-    }
-
     /// <summary>For clocks and the status, which must work on a corrupted or closed store: they get the last known ones then.</summary>
     internal TimeCorrections Corrections
     {

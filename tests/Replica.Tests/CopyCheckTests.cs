@@ -14,7 +14,7 @@ public sealed class CopyCheckTests
         using var directory = new TempDirectory();
         using var hub = new HubStore(directory.Sub("hub"));
         hub.JudgePrincipals();
-        hub.RaiseTo(FeatureLevels.InheritingCopies);
+        hub.RaiseTo(FeatureLevels.Baseline);
         hub.Apply(
             hub.Commands.Create(RolloutNames.Keyspace.Value), hub.Commands.Put(HubStore.Access, "role/developers", "read flags.*"),
             hub.Allow("stranger", "role developers"), hub.Allow("owner", "role developers\nread flags"),

@@ -111,9 +111,6 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
     {
         var (grant, tables) = (_hub.Allow("ops", "role quicksilver.right.maintain\n"), ShardTable.Keyspace.Value);
         CommitKind AsOps(ReadOnlyMemory<byte> command) => _hub.ApplyOne(Commands.As("ops", command)).Kind;
-        Assert.Contains("qs hub upgrade", FeatureGate.Judge([grant], 5, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
-
-        // A leader of version 0.3 lets it into the log.
         Assert.Equal(CommitKind.Committed, _hub.ApplyOne(grant).Kind);
         Assert.Equal(CommitKind.Denied, AsOps(_hub.Commands.Create(tables)));
         _hub.RaiseTo(FeatureLevels.AdminRights);

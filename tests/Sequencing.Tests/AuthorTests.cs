@@ -17,7 +17,7 @@ public sealed class AuthorTests : IDisposable
     {
         _hub = new(_directory.Sub("hub"));
         _hub.JudgePrincipals();
-        _hub.RaiseTo(FeatureLevels.CertificateAuthors - 1);
+        _hub.RaiseTo(FeatureLevels.Baseline);
     }
 
     private string LastWriter => Encoding.ASCII.GetString(RecordView.Parse(_hub.Records()[^1]).Principal);
@@ -35,12 +35,11 @@ public sealed class AuthorTests : IDisposable
     }
 
     [Fact]
-    public void Names_are_recorded_from_level_4_on_and_a_retry_is_recognised_with_any_name_or_none()
+    public void Names_are_recorded_and_a_retry_is_recognised_with_any_name_or_none()
     {
         var (early, late) = (_hub.Commands.Put(HubStore.Flags, "k", "1"), _hub.Commands.Put(HubStore.Flags, "k", "2"));
-        var first = Commit("cert:admin", early);
+        var first = Commit(null, early);
         Assert.Equal((CommitKind.Committed, ""), (first.Kind, LastWriter));
-        _hub.RaiseTo(FeatureLevels.CertificateAuthors);
         var second = Commit("cert:admin", late);
         Assert.Equal([first, second, second], [Commit("cert:admin", early), Commit(null, late), Commit("cert:other", late)]);
         Assert.Equal(("2", "cert:admin"), (_hub.Get("k"), LastWriter));
@@ -49,7 +48,6 @@ public sealed class AuthorTests : IDisposable
     [Fact]
     public void A_named_certificate_keeps_all_rights_and_no_name_passes_for_a_principal()
     {
-        _hub.RaiseTo(FeatureLevels.CertificateAuthors);
         var commands = _hub.Commands;
         ReadOnlyMemory<byte> Empty(CommandOptions options) => commands.Transaction(HubStore.Flags, [Mutation.Put("k", ReadOnlyMemory<byte>.Empty)], options: options);
         ReadOnlyMemory<byte>[] all =

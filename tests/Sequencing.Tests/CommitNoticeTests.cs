@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using DotNext.Net.Cluster;
 using Quicksilver.Model;
@@ -7,13 +6,11 @@ using Quicksilver.Testing;
 namespace Quicksilver.Sequencing.Tests;
 
 /// <summary>
-/// Goal: followers learn of a commit by a notice, and older members get none. Method: three members whose connections
-/// record the kinds of requests, and can clear the commit index in AppendEntries.
+/// Goal: followers learn of a commit by a notice. Method: three members whose connections can clear the commit index in AppendEntries.
 /// </summary>
 public sealed class CommitNoticeTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
-    private readonly ConcurrentDictionary<RaftRequestKind, bool> _kinds = new();
     private volatile bool _hidesCommits;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -22,7 +19,7 @@ public sealed class CommitNoticeTests : IDisposable
     public async Task Followers_apply_a_write_whose_commit_is_in_no_request()
     {
         await using var hub = HubMembers.Empty(new(), TimeSpan.FromMilliseconds(500));
-        await StartAsync(hub, FeatureLevels.CommitNotices);
+        await StartAsync(hub);
         var commands = new Commands(hub.LogTime);
         _hidesCommits = true;
         var created = (await hub.CommitAsync([commands.Create("flags")], Stop))[0].Revision;
@@ -37,19 +34,7 @@ public sealed class CommitNoticeTests : IDisposable
             "the write on all members", Stop);
     }
 
-    [Fact(Explicit = true)]
-    public async Task A_hub_with_an_older_member_sends_no_notice()
-    {
-        await using var hub = HubMembers.Empty(new(), TimeSpan.FromMilliseconds(500));
-        await StartAsync(hub, FeatureLevels.CommitNotices - 1);
-        var commands = new Commands(hub.LogTime);
-        await hub.WaitForEqualAsync((await hub.CommitAsync([commands.Create("flags")], Stop))[0].Revision, Stop);
-
-        Assert.Contains(RaftRequestKind.AppendEntries, _kinds.Keys);
-        Assert.DoesNotContain(RaftRequestKind.CommitNotice, _kinds.Keys);
-    }
-
-    private async Task StartAsync(HubMembers hub, int lastLevel)
+    private async Task StartAsync(HubMembers hub)
     {
         List<HubMember> addresses = [.. Enumerable.Range(0, 3).Select(
             i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free())))];
@@ -57,10 +42,9 @@ public sealed class CommitNoticeTests : IDisposable
         {
             Link = (_, stream) => new Link(stream, this),
         }));
-        hub.Members[^1].FeatureLevel = lastLevel;
         await Task.WhenAll(hub.Members.Select(member => hub.RestartAsync(member, Stop, addresses)));
         await Eventually.TrueAsync(
-            () => hub.Members.TrueForAll(member => member.Store!.Progress.FeatureLevel == lastLevel), "a formed hub", Stop);
+            () => hub.Members.TrueForAll(member => member.Store!.Progress.FeatureLevel == FeatureLevels.Supported), "a formed hub", Stop);
     }
 
     public void Dispose() => _directory.Dispose();
@@ -75,7 +59,6 @@ public sealed class CommitNoticeTests : IDisposable
         {
             var request = buffer.ToArray();
             var kind = (RaftRequestKind)request[0];
-            test._kinds[kind] = true;
             if (kind == RaftRequestKind.AppendEntries && test._hidesCommits)
             {
                 // After the kind, the leader, its term and the previous entry.

@@ -177,20 +177,15 @@ public sealed class GuardJudgeTests : IDisposable
     }
 
     [Fact]
-    public void Shard_tables_need_level_4_and_a_right_that_names_them()
+    public void Shard_tables_need_a_right_that_names_them()
     {
         var tables = ShardTable.Keyspace.Value;
         Assert.Equal("dd", Apply(_hub.Allow("all", "write *\nmanage *\n"), _hub.Allow("named", $"manage {tables}\nwrite {tables}\n")));
-        Assert.Contains("Run qs hub upgrade", FeatureGate.Judge([Commands.Create(tables)], level: 3, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
         _hub.RaiseTo(FeatureLevels.GuardsByName);
         Assert.Equal("-d-", Apply(Commands.As("all", Commands.Create(tables)), Commands.As("named", Commands.Create(tables)), Commands.As("all", Commands.Drop(tables))));
         ReadOnlyMemory<byte> Put(string principal) => Commands.As(principal, Commands.Put(new(Guards.Value + 1), "eu", "{}"));
         Assert.Equal("-d", Apply(Put("all"), Put("named")));
     }
-
-    [Fact]
-    public void Rollouts_need_level_5() => Assert.Contains(
-        "Run qs hub upgrade", FeatureGate.Judge([Commands.Create(RolloutNames.Keyspace.Value)], level: 4, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
 
     [Fact]
     public void Guards_that_cannot_be_read_are_refused()

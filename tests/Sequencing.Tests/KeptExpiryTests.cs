@@ -30,8 +30,14 @@ public sealed class KeptExpiryTests : IDisposable
     }
 
     [Fact]
-    public void The_option_stays_out_of_the_log_of_a_hub_that_is_not_upgraded() => Assert.Contains(
-        "qs hub upgrade", FeatureGate.Judge([Edit("1")], FeatureLevels.KeptExpiry - 1, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
+    public void The_option_alone_stays_out_of_the_log_of_a_hub_that_is_not_raised_yet()
+    {
+        ReadOnlyMemory<byte>[] commands = [Edit("1"), Commands.As("web", Edit("2")), _hub.Commands.Put(HubStore.Flags, "k", "v")];
+        Assert.Equal(
+            [CommitKind.Unavailable, CommitKind.Unavailable, null],
+            FeatureGate.Judge(commands, FeatureLevels.KeptExpiry - 1, null)!.Select(outcome => outcome?.Kind));
+        Assert.Null(FeatureGate.Judge(commands, FeatureLevels.KeptExpiry, null));
+    }
 
     public void Dispose()
     {

@@ -60,13 +60,13 @@ public sealed class ListedDiscardTests
     }
 
     [Fact]
-    public async Task A_hub_that_may_have_older_members_stops_no_writer_and_refuses_the_order()
+    public async Task A_hub_that_is_not_raised_yet_stops_no_writer_and_refuses_the_order()
     {
         await using var hub = new StagedHub(FeatureLevels.ListedDiscards - 1);
         var sent = hub.TryCommit(RolloutNames.Keyspace.Value, await HoldAsync(hub)).Revision;
         hub.Put("calm", "a");
         await hub.DriveAsync(state => state.Order == sent.Value);
-        Assert.Contains("qs hub upgrade", hub.State.Refusal, StringComparison.Ordinal);
+        Assert.Contains("cannot check the list", hub.State.Refusal, StringComparison.Ordinal);
         Assert.Equal("b a a a", hub.ValuesOf("bad"));
     }
 

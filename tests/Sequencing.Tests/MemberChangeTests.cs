@@ -21,8 +21,6 @@ public sealed class MemberChangeTests : IDisposable
     /// <summary>For how long a member stands aside at most.</summary>
     private static readonly TimeSpan AsideLimit = TimeSpan.FromSeconds(2);
 
-    private static readonly SequencerOptions HubOfThreeAtMost = new() { SupportedFeatureLevel = FeatureLevels.FiveMembers - 1 };
-
     private readonly TempDirectory _directory = new();
 
     [Fact]
@@ -79,24 +77,19 @@ public sealed class MemberChangeTests : IDisposable
     [Fact]
     public async Task A_node_of_a_new_name_replaces_a_member_and_is_known_by_its_name_everywhere()
     {
-        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, HubOfThreeAtMost);
+        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop);
         var commands = new Commands(hub.LogTime);
         await hub.CommitAsync([commands.Create("flags")], Stop);
         var old = hub.Members.First(member => member != hub.Leader);
         await hub.StopAsync(old, Stop);
         var replacement = new HubMember(NodeId.Parse("hub-3"), new(IPAddress.Loopback, Ports.Free()));
 
-        // A fourth is refused, and so is a place that is taken.
-        var refusal = await ChangeAsync(hub, engine => engine.InviteAsync(replacement, Stop));
-        Assert.Contains("at most 3 members", refusal, StringComparison.Ordinal);
+        // A place that is taken is refused.
         Assert.Null(await ChangeAsync(hub, engine => engine.RemoveAsync(old.Node, invite: false, Stop)));
         var taken = hub.Addresses.First(member => member.Node != old.Node);
         Assert.Contains(taken.Node.Value, await ChangeAsync(hub, engine => engine.InviteAsync(replacement with { Endpoint = taken.Endpoint }, Stop)), StringComparison.Ordinal);
         Assert.Contains("is a member at", await ChangeAsync(hub, engine => engine.InviteAsync(replacement with { Node = taken.Node }, Stop)), StringComparison.Ordinal);
         Assert.Null(await ChangeAsync(hub, engine => engine.InviteAsync(replacement, Stop)));
-
-        // One that never comes keeps its place until it is withdrawn.
-        Assert.Contains("at most 3 members", await ChangeAsync(hub, engine => engine.RemoveAsync(old.Node, invite: true, Stop)), StringComparison.Ordinal);
 
         var added = new HubMembers.Member(replacement.Node, _directory.Sub("hub-3"));
         hub.Members.Remove(old);
@@ -361,16 +354,16 @@ public sealed class MemberChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_administrators_at_once_do_not_leave_a_hub_of_one_or_of_four()
+    public async Task Two_administrators_at_once_do_not_leave_a_hub_of_six()
     {
-        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, HubOfThreeAtMost, HubMembers.Patient);
+        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, electionTimeout: HubMembers.Patient);
         var leader = await hub.LeaderAsync(Stop);
         var away = hub.Members.First(member => member != leader);
         Assert.Null(await RemoveAsync(hub, away, invite: false));
-        var newcomers = Enumerable.Range(3, 2).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
+        var newcomers = Enumerable.Range(3, 4).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
         var answers = await Task.WhenAll(newcomers.Select(newcomer => ChangeAsync(hub, engine => engine.InviteAsync(newcomer, Stop))));
-        Assert.Single(answers, answer => answer is null);
-        Assert.Single((await hub.LeaderAsync(Stop)).Engine!.Agreed.Invited);
+        Assert.Contains("at most 5 members", Assert.Single(answers, answer => answer is not null), StringComparison.Ordinal);
+        Assert.Equal(3, (await hub.LeaderAsync(Stop)).Engine!.Agreed.Invited.Count);
     }
 
     [Fact]

@@ -69,23 +69,13 @@ public sealed class MembersByNameTests : IDisposable
     }
 
     [Fact]
-    public async Task The_first_member_by_name_needs_an_upgraded_hub()
+    public async Task A_hub_formed_with_addresses_takes_a_member_by_name()
     {
-        await using var hub = await HubMembers.StartAsync(_directory, 1, Stop, new() { SupportedFeatureLevel = EntryApplier.FirstFeatureLevel });
+        await using var hub = await HubMembers.StartAsync(_directory, 1, Stop);
         var commands = new Commands(hub.LogTime);
         await hub.CommitAsync([commands.Create("flags")], Stop);
-        await hub.StopAsync(hub.Members[0], Stop);
-        hub.Members[0].FeatureLevel = EntryApplier.SupportedFeatureLevel;
-        await hub.RestartAsync(hub.Members[0], Stop);
-        await hub.LeaderAsync(Stop);
         var newcomer = Named("hub-1", Ports.Free());
-        Assert.Contains("qs hub upgrade", await hub.Leader!.Engine!.InviteAsync(newcomer, Stop), StringComparison.Ordinal);
-        Assert.Empty(hub.Leader.Engine.Agreed.Invited);
-
-        var raise = new ByteWriter();
-        CommandWriter.WriteRaiseFeatureLevel(raise, commands.NextId(), FeatureLevels.MemberNames);
-        await hub.CommitAsync([raise.ToArray()], Stop);
-        Assert.Null(await hub.Leader.Engine.InviteAsync(newcomer, Stop));
+        Assert.Null(await hub.Leader!.Engine!.InviteAsync(newcomer, Stop));
         var added = new HubMembers.Member(newcomer.Node, _directory.Sub(newcomer.Node.Value));
         hub.Members.Add(added);
         await hub.RestartAsync(added, Stop, [hub.Addresses[0], newcomer]);

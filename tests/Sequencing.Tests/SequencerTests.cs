@@ -155,32 +155,6 @@ public sealed class SequencerTests : IAsyncDisposable
 
     private async Task<CommitKind[]> CommitAsync(params ReadOnlyMemory<byte>[] commands) => [.. (await _sequencer.CommitAsync(commands, Stop)).Select(outcome => outcome.Kind)];
 
-    /// <summary>A build that does not know large values could not read it.</summary>
-    [Fact]
-    public async Task A_large_value_does_not_enter_the_log_before_all_members_can_read_it()
-    {
-        _hub.RaiseTo(EntryApplier.LargeValuesFeatureLevel - 1);
-        ReadOnlyMemory<byte>[] commands = [_hub.Commands.Transaction(HubStore.Flags, [Mutation.PutHead(ValueId.New(), "k")]), _hub.Commands.Put(HubStore.Flags, "k", "v")];
-        Assert.Equal([CommitKind.Denied, CommitKind.Committed], await CommitAsync(commands));
-        Assert.Equal([CommitKind.Denied], await CommitAsync(Commands.As("web", commands[0])));
-        _hub.RaiseTo(EntryApplier.LargeValuesFeatureLevel);
-        Assert.Equal([CommitKind.Committed], await CommitAsync(commands[0]));
-    }
-
-    /// <summary>Nobody is let in who would have to be judged, and no guard is set, by a build that would not judge.</summary>
-    [Fact]
-    public async Task Rights_and_guards_wait_until_all_members_judge_by_them()
-    {
-        foreach (var (keyspace, level) in new[] { (AccessPolicy.Keyspace, EntryApplier.AccessFeatureLevel), (GuardPolicy.Keyspace, FeatureLevels.Guards) })
-        {
-            var create = _hub.Commands.Create(keyspace.Value);
-            _hub.RaiseTo(level - 1);
-            Assert.Equal([CommitKind.Denied], await CommitAsync(create));
-            _hub.RaiseTo(level);
-            Assert.Equal([CommitKind.Committed], await CommitAsync(create));
-        }
-    }
-
     [Fact]
     public async Task What_a_principal_has_no_right_to_is_refused_before_it_takes_room_in_the_log()
     {

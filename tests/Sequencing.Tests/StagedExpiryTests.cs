@@ -150,11 +150,15 @@ public sealed class StagedExpiryTests
     [Fact]
     public async Task A_discard_keeps_a_time_to_live_that_passed_the_rings_before_the_upgrade()
     {
-        await using var hub = new StagedHub(FeatureLevels.Rollouts);
+        await using var hub = new StagedHub();
         await hub.StageAsync();
         hub.Put("k", "a", 40);
         await hub.RollOutAsync();
-        hub.Hub.RaiseTo(EntryApplier.SupportedFeatureLevel);
+        foreach (var copy in new[] { "flags", "flags.ring1", "flags.ring2" })
+        {
+            hub.Step(copy, Mutation.Put("k", "a"));
+        }
+
         await hub.OrderAsync(OrderKind.Discard);
         await hub.RollOutAsync();
         await hub.PassAsync(40);

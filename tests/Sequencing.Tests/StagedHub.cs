@@ -39,6 +39,10 @@ internal sealed class StagedHub : IAsyncDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
+    /// <summary>Writes as a rollout does, to make what the leader of an earlier release has left.</summary>
+    public void Step(string keyspace, Mutation mutation) => Assert.True(
+        Hub.ApplyOne(Hub.Commands.Transaction(IdOf(keyspace)!.Value, [mutation], options: CommandOptions.RolloutStep)).IsSuccess);
+
     public KeyspaceId? IdOf(string keyspace)
     {
         using var view = Hub.Store.AcquireView();

@@ -28,12 +28,12 @@ public sealed class StagedRightsTests
     [Fact]
     public async Task A_right_from_before_the_upgrade_lasts_until_the_next_set()
     {
-        await using var hub = new StagedHub(FeatureLevels.Rollouts);
+        await using var hub = new StagedHub();
         hub.Hub.Apply(
             hub.Hub.Allow("stranger", "write flags.*\nmanage flags.*\nwrite quicksilver.guards"), hub.Hub.Allow("owner", "write flags"),
             hub.Hub.Allow("pipeline", "write *.next"), hub.Hub.Commands.Create(GuardPolicy.Keyspace.Value));
         await hub.StageAsync();
-        hub.Hub.RaiseTo(FeatureLevels.InheritingCopies);
+        hub.Step(RolloutNames.Keyspace.Value, Mutation.Put("flags/state", (hub.State with { CopiesInherit = false }).ToBytes()));
         Assert.Equal((true, false, true), (Deletes("stranger"), Deletes("owner"), Deletes("pipeline")));
         Assert.True(Deletes("stranger", GuardPolicy.Keyspace.Value));
         await hub.StageAsync();

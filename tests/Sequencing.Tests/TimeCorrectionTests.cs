@@ -87,15 +87,14 @@ public sealed class TimeCorrectionTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, 0, 6, "disagree")]
-    [InlineData(60, 60, 6, "60 s behind the clock of this machine")]
-    [InlineData(-60, 0, 6, "catches up")]
-    [InlineData(60, 0, 5, "qs hub upgrade")]
-    public void A_correction_is_refused_with_its_reason(int? skewSeconds, int callerSeconds, int level, string reason)
+    [InlineData(null, 0, "disagree")]
+    [InlineData(60, 60, "60 s behind the clock of this machine")]
+    [InlineData(-60, 0, "catches up")]
+    public void A_correction_is_refused_with_its_reason(int? skewSeconds, int callerSeconds, string reason)
     {
         var wall = new LogTime(1_000_000);
         var verdict = TimeVerdict.Of(
-            skewSeconds is { } skew ? (wall, TimeSpan.FromSeconds(skew)) : null, wall.Add(TimeSpan.FromSeconds(callerSeconds)), level);
+            skewSeconds is { } skew ? (wall, TimeSpan.FromSeconds(skew)) : null, wall.Add(TimeSpan.FromSeconds(callerSeconds)));
         Assert.Contains(reason, verdict.Refusal, StringComparison.Ordinal);
     }
 

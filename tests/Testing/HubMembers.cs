@@ -200,6 +200,8 @@ public sealed class HubMembers : IAsyncDisposable
         var random = new Random();
         member.Engine = await HubEngine.OpenAsync(
             member.Store, raft, new LivePeers(this, member.Node), _options with { SupportedFeatureLevel = member.FeatureLevel }, member.Time, () => (ulong)random.NextInt64(), NullLoggerFactory.Instance, stop);
+        member.Engine.Levels.Ask = node => Task.FromResult<MemberBuild?>(
+            Members.Find(other => other.Node == node) is { Engine: not null } asked && Reaches(member.Node, node) ? new("test", asked.FeatureLevel) : null);
     }
 
     private static PeerTransport Issue(CertificateAuthority authority, NodeId node)

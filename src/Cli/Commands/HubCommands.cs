@@ -163,7 +163,7 @@ internal static class HubCommands
     private static Command Upgrade(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
         new Verb(
             "upgrade", Needs.Change,
-            "Turns on features that all members must know, such as access rights, guards, large values and a hub of five. Older versions cannot be used afterwards",
+            "Raises the feature level, which turns on the features that all members must know. Older versions cannot be used afterwards",
             "qs hub upgrade"),
         async (_, run) =>
         {

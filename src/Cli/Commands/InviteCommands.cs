@@ -100,21 +100,13 @@ internal static class InviteCommands
         await (invitation.Replaces is null ? Task.CompletedTask : CutOffNodes.WarnOfReplacedAsync(run, invitation));
         var row = JoinRows.InvitationPrefix + JoinToken.IdOf(secret);
         var kept = invitation.Expires - TimeProvider.System.GetUtcNow() + Invitation.KeptFor;
-        try
+        var written = await rows.CommitAsync(
+            [], [Mutation.Put(row, JoinRows.Write(invitation), default, kept)], cancellation: run.Cancellation);
+        if (administrator is not null)
         {
-            var written = await rows.CommitAsync(
-                [], [Mutation.Put(row, JoinRows.Write(invitation), default, kept)], cancellation: run.Cancellation);
-            if (administrator is not null)
-            {
-                var seal = InvitationSeal.Make(invitation, written.Revision, administrator);
-                await rows.CommitAsync(
-                    [], [Mutation.Put(InvitationSeal.RowOf(JoinToken.IdOf(secret)), seal, null, kept)], cancellation: run.Cancellation);
-            }
-        }
-        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.UnknownAccessRow))
-        {
-            // Below the feature level, the hub answers as earlier versions do: it lists the keys that it knows.
-            throw new InvalidDataException("This hub cannot invite machines yet. Upgrade all nodes, then run qs hub upgrade.", e);
+            var seal = InvitationSeal.Make(invitation, written.Revision, administrator);
+            await rows.CommitAsync(
+                [], [Mutation.Put(InvitationSeal.RowOf(JoinToken.IdOf(secret)), seal, null, kept)], cancellation: run.Cancellation);
         }
 
         if (await WaitForAsync(run, rows, JoinRows.Hub) is not { } announced

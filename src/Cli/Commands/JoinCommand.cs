@@ -56,7 +56,7 @@ internal static class JoinCommand
             var answer = await new JoinClient(credentials, run.Gateways, run.Deadline, TimeProvider.System)
                 .AskAsync(request, run.Cancellation);
 
-            // For an application, and below feature level 8, the hub signs for the key of the credentials.
+            // For an application, the hub signs for the key of the credentials.
             using var made = Pem.RequireCertificates(answer.Certificates[holder])[0];
             var isOwn = CertificateSigning.IsOf(made, machine);
             var signed = isOwn ? ownKey : credentials.PrivateKeyPem;

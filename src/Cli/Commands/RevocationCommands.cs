@@ -47,20 +47,9 @@ internal static class RevocationCommands
         }
 
         var cutOff = await CutOffNodes.FindAsync(run, name.Principal, [id]);
-        CommitResult result;
         var (access, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), RevocationRows.Prefix + id);
-        try
-        {
-            await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
-            result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
-        }
-        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.UnknownAccessRow))
-        {
-            // Below the feature level the hub answers as earlier versions do: it lists the keys that it knows.
-            await run.Errors.WriteLineAsync("qs: This hub cannot revoke certificates yet. Upgrade all nodes, then run qs hub upgrade.");
-            return ExitCodes.Error;
-        }
-
+        await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
+        var result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
         var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
         await (name.IsNode ? TellOfMachineAsync(run, name, id) : Task.CompletedTask);
         while (await PrincipalKeys.FindAsync(run, name.Principal) is { } owner && PrincipalKeys.KeyIds(owner.Rule.Keys).Contains(id))

@@ -70,19 +70,9 @@ internal static class StagingCheck
             run.Warn($"These principals have a right to '{next}' that they lack for '{name}': {named}.");
         }
 
-        var inherits = (await new RolloutClient(run.Client).FindAsync(name, ReadOptions.Session, run.Cancellation))?.State.CopiesInherit;
-        var upgrade = $"run 'qs hub upgrade', and then 'qs rollout set {name}' again";
         if (StagingRights.ByPattern(policy, name) is { } matching)
         {
-            run.Warn(inherits == true
-                ? $"'{next}' has the rights of '{name}', so these patterns do not include it: {matching}."
-                : $"'{next}' has the data of '{name}', and is now open to {matching}. To close it, {upgrade}.");
-        }
-
-        static bool Writes(AccessRule rule, string to) => rule.Grants.Any(grant => grant.Right == AccessRight.Write && grant.IsFor(to));
-        foreach (var row in policy.Rows.Where(row => inherits == false && Writes(row.Value, name) && !Writes(row.Value, next)))
-        {
-            run.Warn($"{row.Key.Split('/', 2)[^1]} may write '{name}', but not '{next}'. Grant that, or {upgrade}.");
+            run.Warn($"'{next}' has the rights of '{name}', so these patterns do not include it: {matching}.");
         }
     }
 

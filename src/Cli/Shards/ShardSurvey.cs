@@ -64,15 +64,6 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
             yield return refusal;
         }
 
-        var upstreams = All.Where(other => Nodes.Any(node => node.Upstreams.Contains(other.Gateway) || node.Path.Contains(other.Node))).Select(other => other.Region).ToHashSet();
-        foreach (var node in All.Where(node => node.Region == Region || upstreams.Contains(node.Region)))
-        {
-            if (node.Role == NodeRole.Hub ? node.SupportedFeatureLevel < FeatureLevels.Shards : node.Shards is null)
-            {
-                yield return $"{node.Node} runs version {node.Version}, which does not know shards. Upgrade all nodes of {node.Region} first.";
-            }
-        }
-
         foreach (var node in Nodes)
         {
             var held = ShardCensus.KeyspacesOf(node);

@@ -196,9 +196,9 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         var hasStubs = visit.Nodes.Any(node => node.Shards is { } shards && (shards.Table != Revision.None || !shards.IsSettled));
         HashKind KindOf(NodeStatus node) => new(
             node.AllKeyspaces ?? node.Keyspaces,
-            hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= FeatureLevels.StubHashes));
+            hasStubs && (node.Shards is not null || node.Role == NodeRole.Hub));
 
-        // The leader if possible. A node without stubs can hash in both ways, if its build knows them.
+        // The leader if possible. A node without stubs can hash in both ways.
         var first = pins.Where(pin => pin.Answer.Problem is null && pin.Node.Keyspaces is null)
             .OrderByDescending(pin => KindOf(pin.Node).ByStubs).ThenByDescending(pin => pin.Node.Node == leader).FirstOrDefault();
         var usual = first.Node is null ? default : KindOf(first.Node);

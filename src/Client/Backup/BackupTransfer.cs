@@ -98,7 +98,7 @@ internal sealed class BackupTransfer(BackupSource first, SourceDescription chose
         var writer = new StateWriter(_source, place, time, (file, share) => FlushAsync(file, "state", share, cancellation))
         {
             Corrections = Corrections, Gateways = Gateways, OnWait = Progress?.OnWait, MayResume = IsOfChosen,
-            FeatureLevel = chosen.FeatureLevel, AtLeast = _corruptedUpTo,
+            AtLeast = _corruptedUpTo,
         };
         BackupRun state;
         BackupPosition at;

@@ -29,9 +29,6 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
 
     public required BackupGateways Gateways { get; init; }
 
-    /// <summary>The hub's feature level as the node has reported it; 0 if it has not.</summary>
-    public int FeatureLevel { get; init; }
-
     /// <summary>Hears why the node is awaited.</summary>
     public Action<string>? OnWait { get; init; }
 
@@ -46,17 +43,13 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
     {
         var blocks = Fetcher(from, cancellation);
         long? lostAt = null;
-
-        // Below that level the cluster may go back to a version that cannot read compressed blocks.
-        var compresses = Math.Max(FeatureLevel, BackupPosition.FeatureLevelOf(opened.Header.Span)) >= FeatureLevels.CompressedBackups;
         while (blocks.Start.Section != SnapshotSection.End)
         {
             cancellation.ThrowIfCancellationRequested();
             NextBlockAnswer answer;
-            ReadOnlyMemory<byte> plain;
             try
             {
-                (answer, plain) = await blocks.NextAsync().ConfigureAwait(false);
+                (answer, _) = await blocks.NextAsync().ConfigureAwait(false);
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable && opened.IsDurable)
             {
@@ -79,7 +72,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
                 throw Refusal(answer.Status);
             }
 
-            BackupStream.Add(file, compresses ? answer.Block.Span : plain.Span);
+            BackupStream.Add(file, answer.Block.Span);
             await HoldDuringAsync(flush(answer.ReadsAhead ? answer.Share : null, blocks.Start)).ConfigureAwait(false);
         }
     }

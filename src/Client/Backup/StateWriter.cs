@@ -42,9 +42,6 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
     /// <summary>An unfinished state before this revision is not resumed, because a restore would need a corrupted file after it.</summary>
     public Revision AtLeast { get; init; }
 
-    /// <inheritdoc cref="StateCopy.FeatureLevel"/>
-    public int FeatureLevel { get; init; }
-
     /// <inheritdoc cref="StateCopy.OnWait"/>
     public Action<string>? OnWait { get; init; }
 
@@ -192,7 +189,7 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
     private async Task<(BackupPosition, long)> CopyAsync(
         BackupSource node, OpenSnapshotAnswer opened, BlockStart from, Func<BackupPosition, Task<IUpload>> begin, CancellationToken cancellation)
     {
-        var copy = new StateCopy(node, opened, time) { Gateways = Gateways, OnWait = OnWait, FeatureLevel = FeatureLevel };
+        var copy = new StateCopy(node, opened, time) { Gateways = Gateways, OnWait = OnWait };
         var (isKept, hasAdvanced, upload) = (false, false, default(IUpload));
         try
         {

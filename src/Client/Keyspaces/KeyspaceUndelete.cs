@@ -115,7 +115,7 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
         _deletedAt = answer.End != HistoryEnd.Log
             ? answer.From
             : throw new QuicksilverException(
-                QuicksilverErrorCode.TooOld, $"The hub has no deleted keyspace '{name}': none was deleted within its retention, or since 'qs hub upgrade'. Check the name, or restore a backup.");
+                QuicksilverErrorCode.TooOld, $"The hub has no deleted keyspace '{name}': none was deleted within its retention. Check the name, or restore a backup.");
         return (Unpack(answer.Changes), answer.End == HistoryEnd.More);
     }
 

@@ -88,17 +88,10 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
     private async Task<HubChangeAnswer> UpgradeAsync(IHubMembership membership, CancellationToken cancellation)
     {
-        foreach (var member in membership.Agreed.Members.Where(member => member.Node != node.Node))
+        var others = membership.Agreed.Members.Select(member => member.Node).Where(member => member != node.Node);
+        if (await LevelRaiser.FindUnableAsync(others, FeatureLevels.Supported, DescribeAsync) is { } unable)
         {
-            if (await DescribeAsync(member.Node) is not { } status)
-            {
-                return new(HubAnswerStatus.Refused, $"Member '{member.Node}' does not respond, so it is not known what its build can do. Start it first.");
-            }
-
-            if (status.SupportedFeatureLevel < EntryApplier.SupportedFeatureLevel)
-            {
-                return new(HubAnswerStatus.Refused, $"Member '{member.Node}' runs version {status.Version}, which would stop. Upgrade it first.");
-            }
+            return Answer(unable);
         }
 
         // A new leader may not have applied the choice yet.
@@ -107,36 +100,12 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
             return NotLeading;
         }
 
-        if (!hub.RequiresTls || new AccessGate(node).ForCertificates().StoredMode is CertificateMode.All or CertificateMode.Limited)
-        {
-            return await RaiseAsync(EntryApplier.SupportedFeatureLevel, cancellation);
-        }
-
-        if (node.Store.Progress.FeatureLevel >= FeatureLevels.CertificateModes)
-        {
-            return Answer(NeedsMode);
-        }
-
-        // Below this level, the hub could not store the choice.
-        var raised = await RaiseAsync(FeatureLevels.CertificateModes, cancellation);
-        return raised.Status == HubAnswerStatus.Ok
-            ? Answer($"The feature level was raised only to {FeatureLevels.CertificateModes}. {NeedsMode}")
-            : raised;
-    }
-
-    private async Task<HubChangeAnswer> RaiseAsync(int target, CancellationToken cancellation)
-    {
-        for (var level = node.Store.Progress.FeatureLevel; level < target; level++)
-        {
-            var command = new ByteWriter();
-            CommandWriter.WriteRaiseFeatureLevel(command, default, level + 1);
-            if ((await hub.Sequencer!.CommitAsync([command.WrittenMemory], cancellation))[0] is { IsSuccess: false } outcome)
-            {
-                return new(HubAnswerStatus.Unavailable, outcome.Problem ?? "the leader could not commit the change");
-            }
-        }
-
-        return new(HubAnswerStatus.Ok, null);
+        // Below the baseline, the hub may be unable to store the choice.
+        var hasMode = !hub.RequiresTls || new AccessGate(node).ForCertificates().StoredMode is CertificateMode.All or CertificateMode.Limited;
+        var target = hasMode ? FeatureLevels.Supported : FeatureLevels.Baseline;
+        return await LevelRaiser.RaiseAsync(hub.Sequencer, node.Store.Progress.FeatureLevel, target, cancellation) is { } problem
+            ? new(HubAnswerStatus.Unavailable, problem)
+            : Answer(hasMode ? null : NeedsMode);
     }
 
     internal Task<HubChangeAnswer> CorrectTimeAsync(LogTime callerClock) => LeadAsync(async (membership, cancellation) =>
@@ -186,7 +155,7 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
         }
     }
 
-    private async Task<NodeStatus?> DescribeAsync(NodeId other)
+    private async Task<MemberBuild?> DescribeAsync(NodeId other)
     {
         if (await nodes.ConnectAsync(other, services) is not { } peer)
         {
@@ -195,7 +164,8 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
         try
         {
-            return await peer.Service.Describe().WaitAsync(DescribeTimeout, time);
+            var status = await peer.Service.Describe().WaitAsync(DescribeTimeout, time);
+            return new(status.Version, status.SupportedFeatureLevel);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

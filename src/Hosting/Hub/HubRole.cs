@@ -20,6 +20,8 @@ internal sealed class HubRole : INodeRole
     /// <summary>Held keyspaces that a status names.</summary>
     private const int MaxHolds = 20;
 
+    private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>Longer than an election takes.</summary>
     private static readonly TimeSpan MaxLeaderless = TimeSpan.FromSeconds(3);
 
@@ -239,6 +241,22 @@ internal sealed class HubRole : INodeRole
     {
         // The engine has run since it was opened: the store gets its data through Raft.
         _audit?.Start();
+        _hub.Levels.Ask = DescribeAsync;
+    }
+
+    private async Task<MemberBuild?> DescribeAsync(NodeId member)
+    {
+        try
+        {
+            return _findPeer(member) is { } peer && await peer.Service.Describe().WaitAsync(DescribeTimeout, Node.Time) is var status
+                ? new(status.Version, status.SupportedFeatureLevel)
+                : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The leader asks again, and names the member meanwhile.
+            return null;
+        }
     }
 
     public async Task StopAsync(CancellationToken cancellation)

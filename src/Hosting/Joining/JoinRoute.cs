@@ -87,8 +87,7 @@ internal sealed partial class JoinRoute(NodeEngines engines, IApiNode api, HttpA
         JoinRequest request, List<PeerName> names, string credentials, TimeSpan life, CancellationToken cancellation)
     {
         var source = KeyId.Of(credentials);
-        if (request.Key is { } key && names is [{ IsNode: true } node]
-            && engines.Node.Store.Progress.FeatureLevel >= FeatureLevels.Machines)
+        if (request.Key is { } key && names is [{ IsNode: true } node])
         {
             if (!key.IsProven(source) || !key.IsEndorsedBy(credentials))
             {

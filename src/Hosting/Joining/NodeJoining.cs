@@ -107,8 +107,7 @@ internal sealed class NodeJoining : IAsyncDisposable
         }
 
         Joined.Enter();
-        if (_engine.Raft.Leadership.IsLeader && _settings.Authority is not null && !_node.Store.Fence.IsReplaced
-            && _node.Store.Progress.FeatureLevel >= FeatureLevels.Machines)
+        if (_engine.Raft.Leadership.IsLeader && _settings.Authority is not null && !_node.Store.Fence.IsReplaced)
         {
             await Hub.AnnounceAsync(stop);
             if (Joined.FindUnrecordedRetirements() is (var conditions, [_, ..] changes))

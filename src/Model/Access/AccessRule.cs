@@ -24,16 +24,16 @@ internal enum AccessRight
     /// <summary>Read and change the policies.</summary>
     Access = 5,
 
-    /// <summary>Evaluate flags, without reading their definitions. From feature level 4 on.</summary>
+    /// <summary>Evaluate flags, without reading their definitions.</summary>
     Evaluate = 6,
 
-    /// <summary>See and change the cluster: hub members, replication, nodes and shards. From feature level 6 on.</summary>
+    /// <summary>See and change the cluster: hub members, replication, nodes and shards.</summary>
     Maintain = 7,
 
-    /// <summary>See who changed which key, in all keyspaces. From feature level 6 on.</summary>
+    /// <summary>See who changed which key, in all keyspaces.</summary>
     Audit = 8,
 
-    /// <summary>Take a backup, which has all data. From feature level 6 on.</summary>
+    /// <summary>Take a backup, which has all data.</summary>
     Backup = 9,
 
     /// <summary>Of a region: pass on the status reports and the roster of the regions that replicate from it.</summary>

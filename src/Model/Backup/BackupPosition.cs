@@ -15,16 +15,7 @@ internal sealed record BackupPosition(ClusterUuid Cluster, LogPosition Position,
     private const int ChainBytes = 2 * ChainHash.SizeBytes;
 
     /// <summary>Of what a snapshot is, by its header (docs/internals/snapshot-format.md). Throws <see cref="MalformedDataException"/>.</summary>
-    public static BackupPosition OfSnapshot(ReadOnlySpan<byte> header) => OfSnapshot(header, out _);
-
-    /// <summary>The feature level in the header of a snapshot. A replica may name a lower level than its hub has.</summary>
-    public static int FeatureLevelOf(ReadOnlySpan<byte> header)
-    {
-        OfSnapshot(header, out var level);
-        return level;
-    }
-
-    private static BackupPosition OfSnapshot(ReadOnlySpan<byte> header, out int featureLevel)
+    public static BackupPosition OfSnapshot(ReadOnlySpan<byte> header)
     {
         var reader = new ByteReader(header);
         if (reader.ReadByte() is var version and not HeaderVersion)
@@ -47,7 +38,6 @@ internal sealed record BackupPosition(ClusterUuid Cluster, LogPosition Position,
         progress.ReadPosition();
         progress.ReadPosition();
         var logTime = new LogTime(progress.ReadPosition());
-        featureLevel = progress.ReadCount(int.MaxValue, "the feature level");
         return new(cluster, position, chain, logTime);
     }
 

@@ -104,7 +104,7 @@ public sealed record OpenPullAnswer(
     /// <summary>True if <see cref="Source"/> names a restore that the source has only heard of. Never from older builds.</summary>
     [Id(21)] public bool IsRestoreUnconfirmed { get; init; }
 
-    /// <summary>The hub has at least this feature level, which decides the format of a backup. It is 0 from older builds.</summary>
+    /// <summary>Always <see cref="FeatureLevels.Baseline"/>. Without it, the <c>qs</c> of 0.7 would not compress a backup.</summary>
     [Id(22)] internal int FeatureLevel { get; init; }
 
     /// <summary>A hub member's signature of the history of a restored hub. Null without a restore, and from older builds.</summary>

@@ -90,9 +90,6 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// </summary>
     public bool? IsStrict { get; init; }
 
-    [JsonIgnore]
-    public bool IsSteered => ApprovedRing > 0 || RingBakes?.Count > 0 || IsFrozen == true;
-
     /// <param name="ring">From 1.</param>
     public TimeSpan BakeOf(int ring) => RingBakes?.TryGetValue(ring, out var bake) == true ? bake : Bake;
 
@@ -191,8 +188,8 @@ internal sealed record RolloutState
     public RolloutPlan? Plan { get; init; }
 
     /// <summary>
-    /// True after a <c>set</c> at <see cref="FeatureLevels.InheritingCopies"/>: the copies have the rights and shards of the keyspace.
-    /// It is in the row because replicas do not know the feature level, and so that an upgrade alone changes no right.
+    /// True if the copies have the rights and shards of the keyspace. Every <c>set</c> stores it. A state from below feature level 6
+    /// lacks it until then, so that an upgrade alone changes no right.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CopiesInherit { get; init; }

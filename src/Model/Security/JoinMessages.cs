@@ -7,7 +7,7 @@ internal sealed record JoinRequest(IReadOnlyList<string> Names, IReadOnlyList<st
 {
     public const string Path = "/certificates";
 
-    /// <summary>For one node. Below feature level 8 the hub ignores it, and signs for the key of the credentials.</summary>
+    /// <summary>For one node.</summary>
     public OwnKey? Key { get; init; }
 
     /// <summary>The start of the certificates that are renewed, which the new ones keep. A hub of version 0.6 ignores it.</summary>

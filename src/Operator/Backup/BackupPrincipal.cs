@@ -16,7 +16,7 @@ internal enum GrantResult
     /// <summary>A node has data, and the hub takes no write.</summary>
     NoHub,
 
-    /// <summary>As below feature level 6.</summary>
+    /// <summary>The hub denies the change of rights.</summary>
     Refused,
 }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json;
 using Quicksilver.Model;
 
 namespace Quicksilver.Policies;
@@ -32,6 +33,26 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
 
     /// <summary>The guards of a keyspace, or null. No allocation.</summary>
     public GuardRule? Of(string keyspace, int featureLevel) => _rows.GetValueOrDefault(keyspace)?.At(featureLevel);
+
+    /// <summary>
+    /// The keyspaces whose schemas may accept more from <see cref="FeatureLevels.FullSchemas"/> on, because the target of a "$ref" and
+    /// the keywords beside it then depend on the draft.
+    /// </summary>
+    public IEnumerable<string> WithOldReferences =>
+        _rows.Where(row => row.Value is { Basic.Schema: not null, Full.Schema: FullSchema schema } && HasReference(schema)).Select(row => row.Key);
+
+    private static bool HasReference(FullSchema schema)
+    {
+        for (var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(schema.Text), JsonText.Options); reader.Read();)
+        {
+            if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("$ref"u8))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     public GuardPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         GuardRule.OfStored(value) is { } rule

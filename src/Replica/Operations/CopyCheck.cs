@@ -51,7 +51,7 @@ internal sealed class CopyCheck(NodeContext node)
         let holders = inputs.Access is null || staged.State.CopiesInherit ? null : StagingRights.ByPattern(inputs.Access, staged.Name)
         where holders is not null
         select $"Staging has opened keyspace '{staged.Name}' to {holders}, because the pattern matches '{staged.Next}'. "
-            + $"Grant '{staged.Next}' by name to those that need it. Then run 'qs hub upgrade' and 'qs rollout set {staged.Name}'.";
+            + $"Grant '{staged.Next}' by name to those that need it. Then run 'qs rollout set {staged.Name}'.";
 
     private IEnumerable<string> OfRings(View view, Inputs inputs)
     {

@@ -27,7 +27,7 @@ internal static class DeleteLimitsReader
 
         var limits = FindLimits(view, name);
         var mayOverride = request.Requirement.OnBehalf is not { } principal
-            || access.Find(view, principal)?.At(view.Progress.FeatureLevel).MayManage(access.RightsOf(view, name)) == true;
+            || access.Find(view, principal)?.At(FeatureLevels.Baseline).MayManage(access.RightsOf(view, name)) == true;
         var counts = limits.Percent is not null && request.Flags.HasFlag(ScanFlags.WithKeyCount);
         var (keys, isComplete) = counts ? CountKeys(view, keyspace) : default;
         var allowance = new DeleteAllowance(limits, mayOverride, keys, isComplete);
@@ -37,7 +37,7 @@ internal static class DeleteLimitsReader
     /// <summary>As at apply, the writers of a staged keyspace have its guards, unless their keyspace has its own.</summary>
     private static DeleteLimits FindLimits(View view, string name)
     {
-        if (view.Progress.FeatureLevel < FeatureLevels.Guards || view.FindKeyspace(GuardPolicy.Keyspace) is not { } guards)
+        if (view.FindKeyspace(GuardPolicy.Keyspace) is not { } guards)
         {
             return default;
         }

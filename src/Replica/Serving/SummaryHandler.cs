@@ -30,8 +30,7 @@ internal sealed class SummaryHandler(NodeContext node, ReadHandler reads)
             return Refuse(refusal.Status, refusal.Problem);
         }
 
-        // A replica does not know the feature level. It offers only what the newest one permits.
-        who = who?.At(node.Role == NodeRole.Hub ? view.Progress.FeatureLevel : int.MaxValue);
+        who = who?.At(FeatureLevels.Baseline);
         var rollouts = node.Store.Rollouts.Of(view);
         var names = FindNames(view, rollouts, who, request);
         var mayCreate = who is null || (request.Name.Length == 0 ? who.May(AccessRight.Manage) : who.MayManage(request.Name));

@@ -29,11 +29,6 @@ internal interface IPulledStore
     /// <summary>Any thread may read it.</summary>
     StoreProgress Progress { get; }
 
-    /// <summary>Notes the hub's feature level, as an upstream has reported it.</summary>
-    void HearFeatureLevel(int level)
-    {
-    }
-
     /// <summary>Why the disk takes no more pages, and the data directory; null if it has enough free space.</summary>
     (string Problem, string Path)? LowDisk { get; }
 

@@ -14,8 +14,6 @@ internal sealed class PulledStore(NodeStore store, SnapshotReceiver receiver) : 
 
     public (NodeId Source, StoreProgress Progress) Received => (receiver.Whole.Header!.Source, receiver.Whole.Header!.Progress);
 
-    public void HearFeatureLevel(int level) => store.HubFeatureLevel = level;
-
     public bool Subscribe(Subscription wanted)
     {
         var adds = store.Subscribe(wanted);

@@ -162,7 +162,6 @@ internal sealed partial class Puller
         if (answer.Status == OpenPullStatus.Open)
         {
             _clock.Hear(answer.LogTime, answer.Source.Revision, _time.GetTimestamp());
-            _store.HearFeatureLevel(answer.FeatureLevel);
         }
         else if (answer.Status == OpenPullStatus.Diverged && _fence.IsReplaced && answer.Source.History == _fence.Newest)
         {

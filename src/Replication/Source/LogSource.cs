@@ -68,7 +68,7 @@ public sealed class LogSource(
 
     /// <summary>How this source is.</summary>
     public SourceDescription Describe() =>
-        _server.Describe(_store.Progress) with { Corrections = _store.Corrections.Text, FeatureLevel = _store.HubFeatureLevel };
+        _server.Describe(_store.Progress) with { Corrections = _store.Corrections.Text, FeatureLevel = FeatureLevels.Baseline };
 
     /// <inheritdoc/>
     public ValueTask<SourceDescription> DescribeAsync(CancellationToken cancellation) => new(Describe());
@@ -101,7 +101,7 @@ public sealed class LogSource(
     {
         using var view = _store.AcquireView();
         var answer = _server.Open(new ViewLog(view), request, LastBackup, BeginsWithStubs(view, request));
-        return new(answer with { FeatureLevel = _store.HubFeatureLevel });
+        return new(answer with { FeatureLevel = FeatureLevels.Baseline });
     }
 
     /// <summary>By the log, an empty node of a sharded region would keep all values until it came to the table.</summary>

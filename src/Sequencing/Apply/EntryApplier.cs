@@ -278,13 +278,13 @@ public sealed class EntryApplier
     }
 
     /// <summary>What a command of a principal hears before the hub can judge it.</summary>
-    internal const string NeedsAccessLevel = "The hub does not judge access rights yet. Run qs hub upgrade.";
+    private const string NeedsAccessLevel = "The hub does not judge access rights yet. Run qs hub upgrade.";
 
     /// <summary>The same for guards.</summary>
-    internal const string NeedsGuardsLevel = "The hub does not know guards yet. Run qs hub upgrade.";
+    private const string NeedsGuardsLevel = "The hub does not know guards yet. Run qs hub upgrade.";
 
     /// <summary>The same for large values.</summary>
-    internal const string NeedsLargeValuesLevel = "The hub does not take large values yet. Run qs hub upgrade.";
+    private const string NeedsLargeValuesLevel = "The hub does not take large values yet. Run qs hub upgrade.";
 
     /// <param name="set">The <see cref="PrincipalSet"/> that has the writer's rights; empty if its name stands for them.</param>
     private CommitOutcome Change(

@@ -4,16 +4,11 @@ using Quicksilver.Storage;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// Applies <see cref="CommandOptions.KeepExpiry"/>. The change log gets ordinary mutations, so replicas of older versions can follow.
+/// Applies <see cref="CommandOptions.KeepExpiry"/>. The change log gets ordinary mutations.
 /// A time to live that the client computes would extend the key by the duration of each write.
 /// </summary>
 internal static class KeptExpiry
 {
-    /// <summary>Why the command must not enter the Raft log, or null. Members of earlier versions cannot parse the option.</summary>
-    public static string? ProblemOf(in CommandView command, int level) => IsWanted(command) && level < FeatureLevels.KeptExpiry
-        ? "The hub cannot keep the expiry of a key yet. Run qs hub upgrade, or give the edit a TimeToLive."
-        : null;
-
     /// <summary>Returns the refusal if the key is due. A new revision would void the hub's deletion, and steady edits could do so for ever.</summary>
     /// <param name="mutations">Those for the record of the transaction, with their count in front.</param>
     public static CommitOutcome? Judge(scoped in CommandView command, ApplyBatch batch, LogTime now, out ReadOnlySpan<byte> mutations)

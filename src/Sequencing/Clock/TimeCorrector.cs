@@ -11,7 +11,7 @@ internal readonly record struct TimeVerdict(TimeSpan By, string? Refusal = null)
     /// The caller's clock is a second witness. A correction to clocks that are behind would be a jump ahead when they are set right.
     /// </summary>
     /// <param name="members">Null if the clocks of no majority agree.</param>
-    public static TimeVerdict Of((LogTime Wall, TimeSpan Skew)? members, LogTime caller, int featureLevel)
+    public static TimeVerdict Of((LogTime Wall, TimeSpan Skew)? members, LogTime caller)
     {
         if (members is not var (wall, skew))
         {
@@ -26,7 +26,6 @@ internal readonly record struct TimeVerdict(TimeSpan By, string? Refusal = null)
 
         return !ClockSkew.IsTooLarge(skew) ? default
             : skew < TimeSpan.Zero ? Refused($"The hub's time is {ClockSkew.Describe(skew)} its clocks. It catches up by itself.")
-            : featureLevel < FeatureLevels.TimeCorrections ? Refused("The hub cannot correct its time yet. Run qs hub upgrade.")
             : new(skew);
     }
 
@@ -43,7 +42,7 @@ internal sealed class TimeCorrector(NodeStore store, HubLogClock clock, ClockWat
         var (corrections, unchanged) = Read();
         var isAgreed = await clocks.CheckAsync().ConfigureAwait(false);
         var measured = clock.Measure();
-        var verdict = TimeVerdict.Of(isAgreed ? measured : null, caller, store.Progress.FeatureLevel);
+        var verdict = TimeVerdict.Of(isAgreed ? measured : null, caller);
         if (verdict.By == TimeSpan.Zero)
         {
             return verdict;

@@ -18,9 +18,9 @@ internal sealed class CopyLifetimes(View view, StagedKeyspace staged, KeyspaceId
     /// <summary>The writers' keyspace.</summary>
     public KeyspaceId Next => next;
 
-    /// <summary>Null if the keyspace is neither staged nor a copy, or if a hub member may not know how to renew keys.</summary>
+    /// <summary>Null if the keyspace is neither staged nor a copy.</summary>
     public static CopyLifetimes? Of(View view, KeyspaceId keyspace) =>
-        view.Progress.FeatureLevel >= FeatureLevels.InheritingCopies && view.FindKeyspace(keyspace) is { } found
+        view.FindKeyspace(keyspace) is { } found
         && RolloutPolicies.In(view).Find(found.Name.Value) is { } staged && view.FindKeyspace(KeyspaceName.Parse(staged.Next)) is { } next
             ? new(view, staged, next.Id)
             : null;

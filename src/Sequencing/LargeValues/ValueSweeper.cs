@@ -57,11 +57,6 @@ public sealed partial class ValueSweeper(
     /// <summary>One look at all large values and, where this member leads, the deletion of what is due. Throws <see cref="StorageException"/>.</summary>
     public async Task SweepOnceAsync(CancellationToken cancellation)
     {
-        if (store.Progress.FeatureLevel < EntryApplier.LargeValuesFeatureLevel)
-        {
-            return;
-        }
-
         // Also where another member leads. With little room on all disks the leadership goes round faster than the parts become due.
         var due = Look(cancellation);
         if (!sequencer.Leadership.IsLeader)

@@ -51,9 +51,6 @@ internal abstract record ChangeVerdict
 /// <summary>The one place that decides whether the membership may change. Raft keeps a change safe; these rules keep it from being a mistake.</summary>
 internal static class MembershipRules
 {
-    /// <summary>Above this, a leader of version 0.1 could commit an entry without a majority.</summary>
-    private const int MaxBeforeUpgrade = 3;
-
     public static ChangeVerdict Judge(MembershipChange change, LeaderView view) => change switch
     {
         MembershipChange.Approve approve => Approve(approve.Node, view),
@@ -83,13 +80,14 @@ internal static class MembershipRules
             return Reject($"{node.EndpointText} is in use by '{owner.Node}'. Use another endpoint for '{node.Node}', or remove '{owner.Node}' first ('qs hub remove {owner.Node}').");
         }
 
-        // Members of the first release stop at an entry with a name. If the hub has a name already, it has none of them.
-        if (node.Host is not null && view.FeatureLevel < FeatureLevels.MemberNames && !applied.Members.Concat(applied.Invited).Any(other => other.Host is not null))
+        // A member may be unable to read a DNS name, or to count the votes of more than three members.
+        if (view.FeatureLevel < FeatureLevels.LowestWritable)
         {
-            return Reject($"Members at a DNS name need 'qs hub upgrade' first, once all hub nodes run this version. Or add '{node.Node}' at its IP address.");
+            return Reject($"'{node.Node}' cannot join until the hub has raised its feature level from {view.FeatureLevel}. "
+                + "Run 'qs hub upgrade', which says what is missing.");
         }
 
-        return RejectIfFull(node.Node, others, view) ?? (ChangeVerdict)new ChangeVerdict.Append(applied with { Invited = [.. Without(applied.Invited, node.Node), node] });
+        return RejectIfFull(node.Node, others) ?? (ChangeVerdict)new ChangeVerdict.Append(applied with { Invited = [.. Without(applied.Invited, node.Node), node] });
     }
 
     private static ChangeVerdict Promote(MembershipChange.Promote promote, LeaderView view)
@@ -105,28 +103,19 @@ internal static class MembershipRules
             return Reject($"'{name}' is not approved to join the hub. Run 'qs hub add {name} --endpoint HOST:PORT'.");
         }
 
-        if (promote.SupportedLevel < view.FeatureLevel)
+        // The baseline counts too, because the entry that raises the hub to it may be in flight.
+        if (Math.Max(view.FeatureLevel, FeatureLevels.Baseline) is var level && promote.SupportedLevel < level)
         {
-            return Reject($"'{name}' runs a version that cannot apply what the hub does since 'qs hub upgrade'. Upgrade it.");
+            return Reject($"'{name}' runs a version that cannot apply feature level {level}. Upgrade it.");
         }
 
         // The voters that respond are a majority now, so with the learner they are one afterwards.
-        return RejectIfFull(name, applied.Members, view)
+        return RejectIfFull(name, applied.Members)
             ?? (ChangeVerdict)new ChangeVerdict.Append(applied with { Members = [.. applied.Members, node], Invited = Without(applied.Invited, name) });
     }
 
-    private static ChangeVerdict.Rejected? RejectIfFull(NodeId node, IReadOnlyList<HubMember> others, LeaderView view)
-    {
-        if (others.Count >= HubSize.Max)
-        {
-            return Reject(HubSize.Refusal(node, others));
-        }
-
-        return others.Count >= MaxBeforeUpgrade && view.FeatureLevel < FeatureLevels.FiveMembers
-            ? Reject($"A hub has at most {MaxBeforeUpgrade} members until 'qs hub upgrade', so '{node}' cannot join. Run that once all hub nodes run this version, "
-                + "or remove one first ('qs hub remove NODE', which also cancels a pending member).")
-            : null;
-    }
+    private static ChangeVerdict.Rejected? RejectIfFull(NodeId node, IReadOnlyList<HubMember> others) =>
+        others.Count >= HubSize.Max ? Reject(HubSize.Refusal(node, others)) : null;
 
     private static ChangeVerdict Remove(MembershipChange.Remove remove, LeaderView view)
     {

@@ -1,96 +1,50 @@
-using System.Text;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// Keeps out of the log what some member may not know yet. Whoever hands over commands asks it, whether this member leads or not: it may in a moment.
+/// Keeps out of the log what a member may not be able to apply, until <see cref="LevelRaiser"/> has raised the hub. It is asked whether
+/// this member leads or not, because it may lead in a moment.
 /// </summary>
 internal static class FeatureGate
 {
-    /// <summary>Below that level, a right to write <c>*</c> would include the shard tables.</summary>
-    private const string NeedsShardsLevel = "The hub does not know shards yet. Run qs hub upgrade.";
-
-    private const string NeedsRolloutsLevel = "The hub does not know rollouts yet. Run qs hub upgrade.";
-
-    private const string NeedsAdminLevel = "The hub does not know the rights --maintain, --audit and --backup yet. Run qs hub upgrade.";
-
-    private static readonly byte[] s_adminRight = Encoding.ASCII.GetBytes($"role {AccessRows.RightRolePrefix}");
-
-    /// <summary>For each command the outcome that refuses it, or null; null where none is refused.</summary>
-    /// <param name="level">Feature level of the hub.</param>
-    public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level, NodeStore store)
+    /// <summary>For each command the outcome that refuses it, or null; null if none is refused.</summary>
+    /// <param name="level">Feature level of the hub; 0 before it has formed.</param>
+    /// <param name="obstacle">What has kept the level from being raised, if that is known.</param>
+    public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level, string? obstacle)
     {
         CommitOutcome?[]? refused = null;
-        for (var i = 0; level < EntryApplier.SupportedFeatureLevel && i < commands.Count; i++)
+        for (var i = 0; level < FeatureLevels.Baseline && i < commands.Count; i++)
         {
-            if (ProblemOf(commands[i].Span, level, store) is { } problem)
+            if (MustWait(commands[i].Span, level))
             {
-                (refused ??= new CommitOutcome?[commands.Count])[i] = CommitOutcome.Denied(problem);
+                (refused ??= new CommitOutcome?[commands.Count])[i] = level == 0
+                    ? CommitOutcome.Unavailable
+                    : CommitOutcome.UnavailableBecause(
+                        $"The write must wait until the hub has raised its feature level from {level} to {FeatureLevels.Baseline}. "
+                        + (obstacle ?? "That takes a moment."));
             }
         }
 
         return refused;
     }
 
-    /// <summary>Apply cannot reject these rights: members of earlier versions take them for roles, and accept them.</summary>
-    private static bool GivesAdminRight(in CommandView command, NodeStore store)
+    private static bool MustWait(ReadOnlySpan<byte> bytes, int level)
     {
-        if (command.Kind != CommandKind.Transaction || command.MutationBytes.IndexOf(s_adminRight) < 0)
-        {
-            return false;
-        }
-
-        using var view = store.AcquireView();
-        return view.FindKeyspace(command.Keyspace)?.Name == AccessPolicy.Keyspace;
-    }
-
-    private static string? ProblemOf(ReadOnlySpan<byte> bytes, int level, NodeStore store)
-    {
-        // The second byte is the kind: what no level knows is looked at no further.
-        var kind = bytes.Length > 1 ? (CommandKind)bytes[1] : default;
-        if (kind == CommandKind.OnBehalf && level < EntryApplier.AccessFeatureLevel)
-        {
-            // Members of the first version stop at it.
-            return EntryApplier.NeedsAccessLevel;
-        }
-
-        if (kind is not (CommandKind.Transaction or CommandKind.OnBehalf or CommandKind.CreateKeyspace))
-        {
-            return null;
-        }
-
         try
         {
             var command = CommandView.Parse(bytes);
-            command = kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
-            if (KeptExpiry.ProblemOf(command, level) is { } problem)
-            {
-                return problem;
-            }
+            command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
 
-            if (command.Kind != CommandKind.CreateKeyspace)
-            {
-                return level < FeatureLevels.Guards && (command.Options & CommandOptions.OverrideGuard) != 0 ? EntryApplier.NeedsGuardsLevel
-                    : level < EntryApplier.LargeValuesFeatureLevel && (command.Options & CommandOptions.LargeValues) != 0 ? EntryApplier.NeedsLargeValuesLevel
-                    : level < FeatureLevels.AdminRights && GivesAdminRight(command, store) ? NeedsAdminLevel
-                    : null;
-            }
-
-            // Members of earlier versions do not judge by the policies that others would make.
-            command.ReadKeyspaceChange(out var name, out _);
-            return level < EntryApplier.AccessFeatureLevel && name == AccessPolicy.Keyspace ? EntryApplier.NeedsAccessLevel
-                : level < FeatureLevels.Guards && name == GuardPolicy.Keyspace ? EntryApplier.NeedsGuardsLevel
-                : level < FeatureLevels.GuardsByName && name == ShardTable.Keyspace ? NeedsShardsLevel
-                : level < FeatureLevels.Rollouts && name == RolloutNames.Keyspace ? NeedsRolloutsLevel
-                : null;
+            // From that level on, apply itself rejects what the level lacks. The exception is an option that a member may be unable to parse.
+            return level < FeatureLevels.LowestWritable
+                ? command.Kind is not (CommandKind.FormCluster or CommandKind.RaiseFeatureLevel)
+                : level < FeatureLevels.KeptExpiry && (command.Options & CommandOptions.KeepExpiry) != 0;
         }
         catch (MalformedDataException)
         {
             // It has no effect, and its outcome says why.
-            return null;
+            return level < FeatureLevels.LowestWritable;
         }
     }
 }

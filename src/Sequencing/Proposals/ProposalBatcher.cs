@@ -169,7 +169,7 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
             {
                 for (var i = 0; i < submission.Commands.Count; i++)
                 {
-                    var author = AuthorOf(submission.Commands, i, progress.FeatureLevel);
+                    var author = AuthorOf(submission.Commands, i);
                     EntryFormat.WriteCommand(_entry, name[..System.Text.Encoding.ASCII.GetBytes(author.AsSpan(), name)], submission.Commands[i].Span);
                 }
             }
@@ -205,14 +205,12 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
         return pause < MaxPause ? pause : MaxPause;
     }
 
-    /// <summary>Null if members of earlier builds would take the name for that of a principal, or if it names a user of none.</summary>
-    private static string? AuthorOf(IReadOnlyList<ReadOnlyMemory<byte>> commands, int index, int level) =>
-        AuthoredCommands.AuthorOf(commands, index) switch
-        {
-            null => null,
-            var name when Author.IsOfCertificate(name) => level >= FeatureLevels.CertificateAuthors ? name : null,
-            var name => level >= FeatureLevels.Trust && commands[index].Span is [_, (byte)CommandKind.OnBehalf, ..] ? name : null,
-        };
+    /// <summary>Null for the name of a user unless the command is on behalf of a principal.</summary>
+    private static string? AuthorOf(IReadOnlyList<ReadOnlyMemory<byte>> commands, int index) =>
+        AuthoredCommands.AuthorOf(commands, index) is { } name
+        && (Author.IsOfCertificate(name) || commands[index].Span is [_, (byte)CommandKind.OnBehalf, ..])
+            ? name
+            : null;
 
     /// <summary>The span of an entry that is on its way from here and is traced, or null.</summary>
     public Activity? SpanOf(ProposalId id)

@@ -44,6 +44,9 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     /// <summary>Refuses what principals have no right to before it is proposed; null where only apply does.</summary>
     internal RightsGate? Rights { get; init; }
 
+    /// <summary>Refuses what must wait for a higher feature level, as <see cref="FeatureGate.Judge"/> does.</summary>
+    internal Func<IReadOnlyList<ReadOnlyMemory<byte>>, CommitOutcome?[]?> Features { get; init; } = static _ => null;
+
     /// <summary>Is awaited before the first entry of each term is stamped.</summary>
     internal Func<Task> BeforeLeading { get; init; } = static () => Task.CompletedTask;
 
@@ -145,7 +148,7 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     /// <summary>For each command the outcome of one that must not enter the log now, or null; null where all may.</summary>
     private CommitOutcome?[]? FindRefused(IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
-        if (FeatureGate.Judge(commands, _store.Progress.FeatureLevel, _store) is { } early)
+        if (Features(commands) is { } early)
         {
             return early;
         }

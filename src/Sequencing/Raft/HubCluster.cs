@@ -51,9 +51,6 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
 
     public Ballots Ballots { get; }
 
-    /// <summary>Whether all members know the <see cref="CommitNotice"/>.</summary>
-    public Func<bool> SendsNotices { get; init; } = static () => false;
-
     /// <summary>The membership that this member has applied.</summary>
     public HubConfiguration Applied => _members.Agreed;
 
@@ -147,7 +144,7 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
     private void NotifyFollowers()
     {
         var committed = _log.Committed;
-        if (committed == _log.Last && SendsNotices() && _log.TermOf(committed) is { } term)
+        if (committed == _log.Last && _log.TermOf(committed) is { } term)
         {
             foreach (var peer in Members)
             {

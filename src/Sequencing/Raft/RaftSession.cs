@@ -12,11 +12,6 @@ namespace Quicksilver.Sequencing;
 /// </summary>
 internal sealed partial class RaftSession : IAsyncDisposable
 {
-    /// <summary>Members that are no further apart are told of each commit at once.</summary>
-    private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(5);
-
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(20);
-
     private readonly RaftNodeOptions _options;
     private readonly MemberStorage _members;
     private readonly NodeStore _store;
@@ -34,8 +29,6 @@ internal sealed partial class RaftSession : IAsyncDisposable
     [SuppressMessage("Usage", "CA2213:Disposable fields should be disposed", Justification = "Callers may still hold this session, and it has no timer.")]
     private readonly CancellationTokenSource _ended = new();
     private Task _watching = Task.CompletedTask;
-    private Task _telling = Task.CompletedTask;
-    private long _proposals;
 
     /// <summary>Opens and checks the log. Throws <see cref="StorageException"/>.</summary>
     /// <param name="knownCommitted">An entry that is committed, and that the log may lack.</param>
@@ -55,10 +48,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
             Card = () => MemberCard.Of(options, store, time), AddressOf = members.Addresses.Of,
         };
         var untilFault = new StartupLoggerFilter(machine.Fault, loggers);
-        _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>())
-        {
-            SendsNotices = () => store.Progress.FeatureLevel >= FeatureLevels.CommitNotices,
-        };
+        _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>());
         Failover = new(_cluster, _network, time, untilFault.CreateLogger<RaftNode>());
         Watch = new(options.Self, _cluster, _log, Failover, store, options.ElectionTimeout, time, _logger);
         Leader = new(_cluster, _log, _network, options.ElectionTimeout, time);
@@ -161,19 +151,11 @@ internal sealed partial class RaftSession : IAsyncDisposable
             return ProposeResult.NotProposed;
         }
 
-        // Checked before the entry is applied: the one that raises the feature level has no notice.
-        var needsRound = !_cluster.SendsNotices();
-        var proposal = Interlocked.Increment(ref _proposals);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(leadership, _ended.Token, cancellation);
         try
         {
             await _cluster.ReplicateAsync(
                 new BinaryLogEntry { Content = entry, Term = term, CommandId = HubStateMachine.CommandKind }, linked.Token).ConfigureAwait(false);
-            if (needsRound && _cluster.Members.Count > 1)
-            {
-                _telling = TellFollowersAsync(proposal, leadership);
-            }
-
             return ProposeResult.Applied;
         }
         catch (StaleLeadershipException)
@@ -183,37 +165,6 @@ internal sealed partial class RaftSession : IAsyncDisposable
         catch (Exception e) when (e is NotLeaderException or OperationCanceledException)
         {
             return ProposeResult.Unknown;
-        }
-    }
-
-    /// <summary>
-    /// For a hub whose members may not know the <see cref="CommitNotice"/>.
-    /// Followers learn what is committed with the next request. Where none is on its way they are told, or they would know, and serve, it
-    /// only at the next heartbeat. At once: to wait for a next request first, by a timer of one millisecond, made what regions see of a
-    /// follower four milliseconds older, and gained nothing that could be measured.
-    /// </summary>
-    private async Task TellFollowersAsync(long proposal, CancellationToken leadership)
-    {
-        try
-        {
-            // The sequencer goes first: what has been waiting is proposed now.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-
-            // Over a distance it costs more: a write that comes while they are told waits for their answers, a round trip. Who writes one
-            // after the other has the next one here by then.
-            if (_network.RoundTrip is var roundTrip && roundTrip > Near)
-            {
-                await Task.Delay(TimeSpan.FromTicks(Math.Min(roundTrip.Ticks / 4, LongestPause.Ticks)), _time, leadership).ConfigureAwait(false);
-            }
-
-            if (Interlocked.Read(ref _proposals) == proposal)
-            {
-                await _cluster.ForceReplicationAsync(leadership).ConfigureAwait(false);
-            }
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // Another leads now, and tells them; or they hear of it with the next heartbeat. A fault of the log is found by WatchAsync.
         }
     }
 
@@ -316,7 +267,6 @@ internal sealed partial class RaftSession : IAsyncDisposable
         await _server.DisposeAsync().ConfigureAwait(false);
         await Failover.DisposeAsync().ConfigureAwait(false);
         await _cluster.StopAsync(CancellationToken.None).ConfigureAwait(false);
-        await _telling.ConfigureAwait(false);
         await _cluster.DisposeAsync().ConfigureAwait(false);
         await _log.DisposeAsync().ConfigureAwait(false);
     }

@@ -11,9 +11,10 @@ internal static class ListedDiscard
     /// <summary>Null if the order can be carried out.</summary>
     public static string? RefusalOf(string name, RolloutFacts facts)
     {
+        // Below this level, the invariant does not hold.
         if (facts.FeatureLevel < FeatureLevels.ListedDiscards)
         {
-            return $"Not all members of the hub may be able to check the list yet. Run 'qs hub upgrade', or 'qs rollout discard {name}'.";
+            return $"The hub raises its feature level when all members respond, and cannot check the list before. Run 'qs rollout discard {name}'.";
         }
 
         if (facts.State.Phase != RolloutPhase.Held)

@@ -73,7 +73,7 @@ internal sealed partial class RolloutDriver(
     private Task TickAsync(CancellationToken stop)
     {
         var leadership = sequencer.Leadership;
-        if (!leadership.IsLeader || store.Progress.FeatureLevel < FeatureLevels.Rollouts || store.Fence.IsReplaced)
+        if (!leadership.IsLeader || store.Fence.IsReplaced)
         {
             return Task.CompletedTask;
         }

@@ -8,7 +8,7 @@ internal sealed record RolloutFacts(RolloutState State, long Now, string History
     /// <summary>True if the history began with a restore a few minutes ago. Not every stored state names its history.</summary>
     public bool IsJustRestored { get; init; }
 
-    public int FeatureLevel { get; init; } = FeatureLevels.RolloutLists;
+    public int FeatureLevel { get; init; } = FeatureLevels.Baseline;
 
     /// <summary>What the leader can still store; below 0 while it refuses new data.</summary>
     public long SpareBytes { get; init; } = long.MaxValue;
@@ -77,9 +77,6 @@ internal interface IStagedCopies
 /// <summary>One piece of the work of a phase. Each can be repeated.</summary>
 internal abstract record RolloutWork
 {
-    /// <summary>A problem if a key expires, below <see cref="FeatureLevels.InheritingCopies"/>.</summary>
-    public sealed record RequireNoExpiry(string Keyspace) : RolloutWork;
-
     /// <summary>After <see cref="RequireEqual"/>: gives the stable copy the times to live that writers have extended.</summary>
     public sealed record KeepRenewals(string From, string To) : RolloutWork;
 

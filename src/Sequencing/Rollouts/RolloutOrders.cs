@@ -87,21 +87,6 @@ internal static class RolloutOrders
             return $"The name '{name}' would belong to the staged keyspace '{other}'. Stage that one, or choose another name.";
         }
 
-        if (facts.FeatureLevel < FeatureLevels.RolloutLists && plan.Listed.Any())
-        {
-            return "Not all members of the hub may know --require, --ignore and --reporters yet. Run qs hub upgrade.";
-        }
-
-        if (facts.FeatureLevel < FeatureLevels.RolloutSteering && plan.IsSteered)
-        {
-            return "Not all members of the hub may know --approve, --ring-bake and --freeze yet. Run qs hub upgrade.";
-        }
-
-        if (facts.FeatureLevel < FeatureLevels.StrictRollouts && plan.IsStrict == true)
-        {
-            return "Not all members of the hub may know --strict yet. Run qs hub upgrade.";
-        }
-
         if (facts.State.Ring > 0 && !plan.Rings.SequenceEqual(facts.State.Plan!.Rings))
         {
             return Running(name);

@@ -34,7 +34,7 @@ internal static class RolloutPhases
         IEnumerable<RolloutWork> Remove(IEnumerable<string> copies) => copies.Select(copy => new RolloutWork.Delete(copy));
         return state.Phase switch
         {
-            RolloutPhase.Preparing when state.FormerRings == 0 => [new RolloutWork.RequireNoExpiry(name), .. Add([next, .. rings])],
+            RolloutPhase.Preparing when state.FormerRings == 0 => [.. Add([next, .. rings])],
             RolloutPhase.Preparing =>
             [
                 .. Add([.. rings.Skip(state.FormerRings)]), .. Remove(Rings(state.FormerRings).Skip(rings.Count)),
@@ -47,8 +47,7 @@ internal static class RolloutPhases
             RolloutPhase.Finishing => [new RolloutWork.Copy(rings[^1], name)],
             RolloutPhase.Aborting => [.. Reset(rings)],
             RolloutPhase.Discarding => [.. Reset([.. rings, next])],
-            RolloutPhase.Closing =>
-                [new RolloutWork.RequireEqual(next, name), new RolloutWork.RequireNoExpiry(next), new RolloutWork.KeepRenewals(next, name)],
+            RolloutPhase.Closing => [new RolloutWork.RequireEqual(next, name), new RolloutWork.KeepRenewals(next, name)],
             RolloutPhase.Removing => [.. Remove([.. rings, next])],
             _ => [],
         };
@@ -70,10 +69,10 @@ internal static class RolloutPhases
             FormerPlan = null, Waiting = null, Untested = [], Doubts = null, Baselines = [.. state.Baselines.Where(one => one.IsKept)],
         };
 
-        var off = RolloutState.None with { Order = state.Order, Refusal = result.Problem ?? state.Refusal };
+        var off = RolloutState.None with { Order = state.Order, Refusal = state.Refusal };
         return (state.Phase, result.Problem) switch
         {
-            (RolloutPhase.Preparing, not null) or (RolloutPhase.Removing, _) => off,
+            (RolloutPhase.Removing, _) => off,
             (RolloutPhase.Preparing, _) when state.FormerRings == 0 => resting with { NextSequence = facts.NextSequence },
 
             // Writers were stopped, but a key may have expired since the copy.

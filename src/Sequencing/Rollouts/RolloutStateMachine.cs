@@ -158,7 +158,7 @@ internal sealed class RolloutStateMachine(string name)
 
     private RolloutState Set(RolloutFacts facts, RolloutPlan plan)
     {
-        var state = facts.State with { CopiesInherit = facts.FeatureLevel >= FeatureLevels.InheritingCopies };
+        var state = facts.State with { CopiesInherit = true };
 
         // A pipeline may repeat the same plan with each run, which must not begin the bake again.
         _gate = (state with { Plan = plan }).ToBytes().AsSpan().SequenceEqual(state.ToBytes()) ? _gate : null;

@@ -18,14 +18,9 @@ internal sealed class RolloutWorker(
         using var view = store.AcquireView();
         switch (work)
         {
-            case RolloutWork.RequireNoExpiry when view.Progress.FeatureLevel >= FeatureLevels.InheritingCopies:
-                break;
             case RolloutWork.KeepRenewals keep:
                 await CopyAsync(view, keep.From, keep.To, withRenewals: true).ConfigureAwait(false);
                 break;
-            case RolloutWork.RequireNoExpiry check when FindExpiring(view, IdOf(view, check.Keyspace)) is { } key:
-                return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have yet. "
-                    + "Run 'qs hub upgrade', or put it again without one.");
             case RolloutWork.RequireEqual check when Between(view, check.Keyspace, check.Other).Read(maxCount: 1).Count > 0:
                 return new($"'{check.Keyspace}' has changes that are not rolled out. "
                     + $"Let them pass all rings (see 'qs rollout status {check.Other}'), or run 'qs rollout discard {check.Other}'.");
@@ -137,20 +132,6 @@ internal sealed class RolloutWorker(
 
     private static List<Mutation> Read(KeyspaceDifference difference, IReadOnlyList<PushedKey> keys) =>
         [.. keys.Select(key => difference.Read(Key.From(key.Key)))];
-
-    private static string? FindExpiring(View view, KeyspaceId keyspace)
-    {
-        using var rows = new RowCursor(view, keyspace, default, default, default, fillsCache: false);
-        for (var more = rows.Seek([]); more; more = rows.Next())
-        {
-            if (rows.Row.ExpiresAt != LogTime.None)
-            {
-                return Shown(rows.Key);
-            }
-        }
-
-        return null;
-    }
 
     private static string? Shown(ReadOnlySpan<byte> key) => Names.Shown(Key.From(key).ToString());
 

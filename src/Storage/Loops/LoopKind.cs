@@ -14,6 +14,7 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind OldHub = new("old-hub", "a hub from before a restore may take writes if it returns");
     public static readonly LoopKind Truncation = new("truncation", "the change log grows");
     public static readonly LoopKind IdleStamp = new("idle-stamp", "the last minutes of the change log stay until the next write");
+    public static readonly LoopKind FeatureLevel = new("feature-level", "the hub keeps its old feature level, and may reject writes");
     public static readonly LoopKind DiskSpace = new("disk-space", "the disk space of deleted data is not reclaimed");
     public static readonly LoopKind Scrub = new("scrub", "the data is not checked for corruption");
     public static readonly LoopKind Snapshots = new("snapshots", "abandoned snapshots keep their disk space");

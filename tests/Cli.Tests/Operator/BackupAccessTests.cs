@@ -44,27 +44,17 @@ public sealed class BackupAccessTests : IAsyncDisposable
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_job_has_a_certificate_until_the_hub_is_upgraded_and_then_has_one_right()
+    public async Task The_job_of_an_old_hub_gives_up_its_certificate_and_then_has_one_right()
     {
         UseReleasedHub();
         await _live.StartAsync("hub", Stop);
-        var released = new CertificateBundle(null, ["backup"], [], Life).Update(Deleted.Files, _authority, Now)!;
-        var early = await SettleAsync(new(released));
-        Assert.Contains("qs hub upgrade", early.Warning, StringComparison.Ordinal);
-        await BackUpAsync(early.Secret);
-
-        // This hub cannot store a mode of certificates, so the upgrade goes as far as the level that can.
-        var refusal = await _live.QsAsync("hub", "hub", "upgrade", "--certificate", _certificate);
-        var status = await _live.QsAsync("hub", "status", "--json", "--certificate", _certificate);
-        Assert.Equal(ExitCodes.Error, refusal.ExitCode);
-        Assert.Contains($"\"featureLevel\":{FeatureLevels.CertificateModes},", status.Output, StringComparison.Ordinal);
-        Assert.Contains("run: qs access certificates limited", refusal.Errors, StringComparison.Ordinal);
-        await AdministerAsync("access certificates all");
+        var early = new BackupSecret(new CertificateBundle(null, ["backup"], [], Life).Update(Deleted.Files, _authority, Now)!);
+        await Eventually.TrueAsync(() => _live["hub"].Store.Progress.FeatureLevel == FeatureLevels.Baseline, "the raised level", Stop);
+        await BackUpAsync(early);
 
         // The first plan is lost in a crash. The second one keeps the certificate, because no node has accepted its key yet.
-        await AdministerAsync("hub upgrade");
-        await RoundAsync(early.Secret);
-        var between = (await RoundAsync(early.Secret)).Secret;
+        await RoundAsync(early);
+        var between = (await RoundAsync(early)).Secret;
         Assert.True(between.HasCertificate);
         var (secret, _, warning) = await SettleAsync(between);
         Assert.Null(warning);

@@ -35,7 +35,7 @@ internal sealed class FakeRegion : IShardCluster
         NodeId.Parse("hub-0"), NodeRole.Hub, RegionName.Parse("hub"), "hub-0:1", new(1, 1), new(LogId.Main, History, new(_revision)), default, RaftRole.Leader, new(1), 0,
         TimeSpan.Zero, "leading", [], [], 0, "0.2.0", TimeSpan.FromHours(1), 100L << 30, 0, 0, ["hub-0"], [], new(1))
     {
-        Condition = NodeCondition.Leading, SupportedFeatureLevel = 4, Disk = new(40L << 30, 0, 0, 0, 0, 0, 0, null),
+        Condition = NodeCondition.Leading, Disk = new(40L << 30, 0, 0, 0, 0, 0, 0, null),
     };
 
     private NodeStatus Replica(string name)

@@ -260,7 +260,6 @@ public sealed class ShardMoveTests
 
         foreach (var (name, change, said) in new (string, Func<NodeStatus, NodeStatus?>, string)[]
         {
-            ("eu-4", node => node with { Shards = null }, "eu-4 runs version"), ("hub-0", node => node with { SupportedFeatureLevel = 3 }, "hub-0 runs version"),
             ("eu-4", node => node with { Keyspaces = ["flags"] }, "eu-4 does not replicate 'quicksilver.regions'"),
             ("eu-2", node => node with { Keyspaces = ["quicksilver.*"] }, "eu-2 replicates only quicksilver.*"),
             ("eu-2", node => node with { FreeBytes = 20L << 30 }, "eu-2 may need 25600 MiB more"),

@@ -116,18 +116,15 @@ public sealed class BackupChainTests : IDisposable
         Assert.InRange(place.ReadBytes, 1, 2_000);
     }
 
-    [Theory]
-    [InlineData(FeatureLevels.CompressedBackups - 1, false)]
-    [InlineData(FeatureLevels.CompressedBackups, true)]
-    public async Task A_state_is_compressed_only_if_the_cluster_cannot_go_back_to_a_version_without_compression(int level, bool isCompressed)
+    [Fact]
+    public async Task A_state_is_compressed()
     {
-        _hub.Hub.RaiseTo(level);
         _hub.Hub.ApplyOne(_hub.Hub.Commands.Put(HubStore.Flags, "text", new string('a', 50_000)));
         var run = await _hub.BackUpAsync(_hub.Node);
 
         using var file = File.OpenRead(run.File!);
         BackupStream.ReadStart(file);
-        Assert.Equal(isCompressed, BackupStream.ReadParts(file).Skip(1).Any(block => BlockCompression.IsCompressed(block.Span)));
+        Assert.Contains(BackupStream.ReadParts(file).Skip(1), block => BlockCompression.IsCompressed(block.Span));
         AssertRestorable(_hub, run);
     }
 

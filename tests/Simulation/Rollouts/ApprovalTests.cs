@@ -89,15 +89,6 @@ public sealed class ApprovalTests
         Assert.Equal(((pushed, pushed, pushed), isDropped, isDropped), (Values(Switch), isDiscarded, _hub.State.WasDropped));
     }
 
-    [Fact]
-    public void A_hub_that_may_have_older_members_refuses_them()
-    {
-        _hub.FeatureLevel = FeatureLevels.RolloutSteering - 1;
-        _hub.Send(new(OrderKind.Set) { Plan = s_plan with { ApprovedRing = 1 } });
-        Pass(minutes: 0.1);
-        Assert.Contains("qs hub upgrade", _hub.State.Refusal, StringComparison.Ordinal);
-    }
-
     private (int Ring1, int Ring2, int Stable) Values(string key) =>
         (_hub.RowsOf("routes.ring1")[key], _hub.RowsOf("routes.ring2")[key], _hub.RowsOf(FleetHub.Name)[key]);
 

@@ -34,8 +34,6 @@ internal sealed class FleetHub : IStagedCopies
 
     public RolloutState State => Store.State;
 
-    public int FeatureLevel { get; set; } = FeatureLevels.Supported;
-
     public bool IsDiskLow { get; set; }
 
     /// <summary>True if copies take so long that orders come between. A push is never slow.</summary>
@@ -72,7 +70,7 @@ internal sealed class FleetHub : IStagedCopies
         RolloutFacts Facts() => new(State, now, $"{_restores}", Store.Revision, this)
         {
             Order = Store.Order, OrderRevision = Store.OrderRevision, NextSequence = Store.NextSequence, Exists = Store.Copies.ContainsKey,
-            Evidence = evidence, FeatureLevel = FeatureLevel,
+            Evidence = evidence,
             SpareBytes = IsDiskLow ? -1 : long.MaxValue,
         };
         while (_machine.Decide(Facts()) is { } state)

@@ -119,18 +119,6 @@ public sealed class DoubtTests
     }
 
     [Fact]
-    public void The_option_needs_its_feature_level()
-    {
-        var hub = new FleetHub([]) { FeatureLevel = FeatureLevels.StrictRollouts - 1 };
-
-        hub.Send(new(OrderKind.Set) { Plan = new(["eu"], TimeSpan.FromMinutes(1)) { IsStrict = true } });
-        hub.Run(1_000_000, null);
-
-        Assert.Equal(RolloutPhase.Off, hub.State.Phase);
-        Assert.Contains("qs hub upgrade", hub.State.Refusal, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void The_reader_of_a_prefix_sees_the_doubts_without_names()
     {
         var outline = Run("refused", isStrict: false).State.Outline();
