@@ -4,7 +4,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Client.Tests;
 
 /// <summary>
-/// Goal: a session moves to the history of a restored hub and never back, also among nodes of older builds, which answer whatever history a request names.
+/// Goal: a session moves to the history of a restored hub and never back, also among nodes that answer whatever history a request names.
 /// Method: the client over a node that answers each call from the history that the test has listed for it.
 /// </summary>
 public sealed class RestoredHubTests : IAsyncDisposable
@@ -96,7 +96,7 @@ public sealed class RestoredHubTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 
-    /// <summary>Of the old history it is a node of an older build.</summary>
+    /// <summary>Of the old history it answers whatever history a request names.</summary>
     private sealed class Node : TestNode
     {
         /// <summary>The last one stands for all that follow.</summary>

@@ -111,10 +111,8 @@ public sealed class SubscriptionTests : IDisposable
         Assert.Equal(_hub.Store.Progress.Chain, again.Progress.Chain);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_replica_joins_a_hub_that_has_no_revision_yet(bool isSealed)
+    [Fact]
+    public async Task A_replica_joins_a_hub_that_has_no_revision_yet()
     {
         using var hub = new ReplicaStore(_directory.Sub("empty"), "hub-0");
         var formed = _hub.Store.Progress;
@@ -129,7 +127,7 @@ public sealed class SubscriptionTests : IDisposable
         var page = await source.NextAsync(new(opened.Session, 0, default, 1_000_000, TimeSpan.Zero), Stop);
         Assert.True(page.IsWhole);
 
-        new PageApplier(replica.Store).Apply(isSealed ? page : page with { Checksum = 0 });
+        new PageApplier(replica.Store).Apply(page);
         Assert.Equal(formed.Cluster, replica.Store.Progress.Cluster);
     }
 

@@ -37,9 +37,9 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
         node.AskAsync(node.State.Open(new(node.Name, Region, default) { Resumes = resumes }), time, cancellation);
 
     /// <param name="flush">
-    /// Is awaited after each block. It gets the part of the state that is written, or null from an older node, and where the next block starts.
+    /// Is awaited after each block. It gets the part of the state that is written, and where the next block starts.
     /// </param>
-    public async Task RunAsync(Stream file, BlockStart from, Func<double?, BlockStart, Task> flush, CancellationToken cancellation)
+    public async Task RunAsync(Stream file, BlockStart from, Func<double, BlockStart, Task> flush, CancellationToken cancellation)
     {
         var blocks = Fetcher(from, cancellation);
         long? lostAt = null;
@@ -73,7 +73,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
             }
 
             BackupStream.Add(file, answer.Block.Span);
-            await HoldDuringAsync(flush(answer.ReadsAhead ? answer.Share : null, blocks.Start)).ConfigureAwait(false);
+            await HoldDuringAsync(flush(answer.Share, blocks.Start)).ConfigureAwait(false);
         }
     }
 

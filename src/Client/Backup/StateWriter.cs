@@ -196,7 +196,7 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
             var at = BackupPosition.OfSnapshot(opened.Header.Span);
             upload = await begin(at).ConfigureAwait(false);
             var noted = upload.StoredBytes;
-            async Task FlushAsync(double? share, BlockStart next)
+            async Task FlushAsync(double share, BlockStart next)
             {
                 await flush(upload.Content, share).ConfigureAwait(false);
                 if (opened.IsDurable && _writesNotes && upload.StoredBytes > noted + (noted / NoteShare))

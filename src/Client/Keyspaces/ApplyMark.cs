@@ -5,8 +5,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The metadata of a key that <c>qs apply</c> wrote: <c>qs-apply OWNER sha256:HASH NOTE qs-input:INPUT</c>. It is stored data, which
-/// version 0.3 reads too: it takes the input for a part of the note.
+/// The metadata of a key that <c>qs apply</c> wrote: <c>qs-apply OWNER sha256:HASH NOTE qs-input:INPUT</c>. It is stored data.
 /// </summary>
 /// <param name="Owner">Has no spaces.</param>
 /// <param name="Hash">Of the value that was applied, as <see cref="HashOf"/> returns it.</param>
@@ -20,7 +19,7 @@ internal readonly record struct ApplyMark(string Owner, string Hash)
     public string? Input { get; init; }
 
     /// <summary>
-    /// True if version 0.3 makes another key of the same file. It would delete this one, so the stored owner gets a suffix.
+    /// True if version 0.3 made another key of the same file. The stored owner then has a suffix.
     /// </summary>
     public bool IsRenamed { get; init; }
 

@@ -23,7 +23,7 @@ internal interface IAdminCalls
     Task<Payload> CallAsync(CallerIdentity? caller, AdminCall call, CancellationToken cancellation);
 }
 
-/// <summary><see cref="IAdminCalls"/> for dashboards and other nodes (key: 0). Nodes before version 0.4 do not have it.</summary>
+/// <summary><see cref="IAdminCalls"/> for dashboards and other nodes (key: 0).</summary>
 [Alias("qs.IAdmin")]
 internal interface IAdminGrain : IGrainWithIntegerKey, IExternalContract
 {

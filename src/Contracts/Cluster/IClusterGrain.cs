@@ -31,7 +31,6 @@ public enum RaftRole : byte
 /// <summary>What a node is doing, for programs. On the wire: explicit numbers, append-only.</summary>
 public enum NodeCondition : byte
 {
-    /// <summary>From nodes of older builds, which only say it in <see cref="NodeStatus.State"/>.</summary>
     Unspecified = 0,
 
     Leading = 1,
@@ -163,39 +162,39 @@ public sealed record NodeStatus(
     [Id(26)]
     public NodeCondition Condition { get; init; }
 
-    /// <summary>Keys that were looked up and rows that were listed, a second, since the status was asked for before. 0 from older nodes.</summary>
+    /// <summary>Keys that were looked up and rows that were listed, a second, since the status was asked for before.</summary>
     [Id(27)]
     public double ReadsPerSecond { get; init; }
 
-    /// <summary>The snapshot that it receives; null for none, and from older nodes.</summary>
+    /// <summary>The snapshot that it receives; null for none.</summary>
     [Id(28)]
     public CopyStatus? Copy { get; init; }
 
-    /// <summary>Null from older nodes.</summary>
+    /// <summary>How the check of its stored data is going.</summary>
     [Id(29)]
     public ScrubStatus? Scrub { get; init; }
 
-    /// <summary>Null from hub members and older nodes.</summary>
+    /// <summary>Null from hub members.</summary>
     [Id(31)]
     public SteeringStatus? Steering { get; init; }
 
-    /// <summary>Null from older nodes, and if the node cannot measure it.</summary>
+    /// <summary>Null if the node cannot measure it.</summary>
     [Id(30)]
     public DiskUsage? Disk { get; init; }
 
-    /// <summary>Why the node is not ready, as its readiness over HTTP says it; null if it is, and from older nodes.</summary>
+    /// <summary>Why the node is not ready, as its readiness over HTTP says it; null if it is.</summary>
     [Id(40)]
     public string? NotReady { get; init; }
 
-    /// <summary>How far the hub's time is ahead of this node's wall clock. Null if the node does not know it, and from older nodes.</summary>
+    /// <summary>How far the hub's time is ahead of this node's wall clock. Null if the node does not know it.</summary>
     [Id(41)]
     public TimeSpan? ClockSkew { get; init; }
 
-    /// <summary>Null from hub nodes, from embedded replicas, and from builds that do not know shards.</summary>
+    /// <summary>Null from hub nodes and from embedded replicas.</summary>
     [Id(60)]
     public ShardStatus? Shards { get; init; }
 
-    /// <summary>A restore that the node has only heard of, and takes no writes for. Null for none, and from older nodes.</summary>
+    /// <summary>A restore that the node has only heard of, and takes no writes for. Null for none.</summary>
     [Id(70)]
     public HeardRestore? Restore { get; init; }
 
@@ -204,7 +203,7 @@ public sealed record NodeStatus(
     public HistoryId[]? DismissedRestores { get; init; }
 
     /// <summary>
-    /// The node enforces all removals of access up to here, whether it has applied that far or not. Null from older nodes.
+    /// The node enforces all removals of access up to here, whether it has applied that far or not. Null if it has no access rows.
     /// </summary>
     [Id(80)]
     public LogPosition? AccessPosition { get; init; }
@@ -217,15 +216,15 @@ public sealed record NodeStatus(
     [Id(154)]
     internal string[]? Undecided { get; init; }
 
-    /// <summary>Null from older nodes, and outside of a survey.</summary>
+    /// <summary>Null outside of a survey.</summary>
     [Id(95)]
     internal ReaderTableStatus? Readers { get; init; }
 
-    /// <summary>When the node's certificate or an authority in its chain ends. Null while that is far, and from older nodes.</summary>
+    /// <summary>When the node's certificate or an authority in its chain ends. Null while that is far.</summary>
     [Id(96)]
     internal DateTimeOffset? CertificateEnd { get; init; }
 
-    /// <summary>How the certificate is renewed. Null without a <see cref="CertificateEnd"/>, and from older nodes.</summary>
+    /// <summary>How the certificate is renewed. Null without a <see cref="CertificateEnd"/>.</summary>
     [Id(97)]
     internal string? RenewalAdvice { get; init; }
 
@@ -237,11 +236,11 @@ public sealed record NodeStatus(
     [Id(140)]
     internal string[]? Invited { get; init; }
 
-    /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
+    /// <summary>Null if no background loop keeps failing.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }
 
-    /// <summary>Of a partial replica: <see cref="Keyspaces"/>, with the copies and system keyspaces. Null from older nodes.</summary>
+    /// <summary>Of a partial replica: <see cref="Keyspaces"/>, with the copies and system keyspaces.</summary>
     [Id(130)]
     internal string[]? AllKeyspaces { get; init; }
 
@@ -249,53 +248,53 @@ public sealed record NodeStatus(
     [Id(135)]
     internal bool IsLagPlanned { get; init; }
 
-    /// <summary>The callers whose access ends first. Null if none ends soon, and from older nodes.</summary>
+    /// <summary>The callers whose access ends first. Null if none ends soon.</summary>
     [Id(136)]
     internal AccessEnd[]? AccessEnds { get; init; }
 
     /// <summary>
-    /// What is wrong with the copies of staged keyspaces, as sentences with the fix. Null if nothing is, and from older nodes.
+    /// What is wrong with the copies of staged keyspaces, as sentences with the fix. Null if nothing is.
     /// </summary>
     [Id(131)]
     internal string[]? CopyProblems { get; init; }
 
-    /// <summary>The node names in the setting <c>Hub:Members</c> of a hub member. Null from other and from older nodes.</summary>
+    /// <summary>The node names in the setting <c>Hub:Members</c> of a hub member. Null from other nodes.</summary>
     [Id(132)]
     internal string[]? ConfiguredMembers { get; init; }
 
-    /// <summary>Why a hub member cannot forward writes to its leader. Null if it can, in an election, and from older nodes.</summary>
+    /// <summary>Why a hub member cannot forward writes to its leader. Null if it can, and in an election.</summary>
     [Id(133)]
     internal string? CannotForward { get; init; }
 
-    /// <summary>True if the node takes connections without a certificate. Null from older builds, which cannot limit certificates.</summary>
+    /// <summary>True if the node takes connections without a certificate.</summary>
     [Id(134)]
     internal bool? TakesPlain { get; init; }
 
-    /// <summary>The <see cref="KeyId"/> of its certificate; null without one, and from nodes before version 0.6.</summary>
+    /// <summary>The <see cref="KeyId"/> of its certificate; null without one.</summary>
     [Id(137)]
     internal string? CertificateKey { get; init; }
 
-    /// <summary>The feature level that a hub member has applied; 0 from replicas, and from nodes before version 0.6.</summary>
+    /// <summary>The feature level that a hub member has applied; 0 from replicas.</summary>
     [Id(138)]
     internal int FeatureLevel { get; init; }
 
-    /// <summary>If the node knows that its certificate is revoked: how it gets a new key. Null from older nodes.</summary>
+    /// <summary>If the node knows that its certificate is revoked: how it gets a new key.</summary>
     [Id(150)]
     internal string? Revocation { get; init; }
 
-    /// <summary>The revoked nodes that it knows of, also retired ones. Null for none, and from older nodes.</summary>
+    /// <summary>The revoked nodes that it knows of, also retired ones. Null for none.</summary>
     [Id(151)]
     internal RevokedNode[]? RevokedNodes { get; init; }
 
-    /// <summary>How the node was set up, for <see cref="SetupAdvice"/>. Null if by hand, and from older nodes.</summary>
+    /// <summary>How the node was set up, for <see cref="SetupAdvice"/>. Null if by hand.</summary>
     [Id(152)]
     internal string? Setup { get; init; }
 
-    /// <summary>The Raft port in the settings of a hub node. Null from other and from older nodes.</summary>
+    /// <summary>The Raft port in the settings of a hub node. Null from other nodes.</summary>
     [Id(153)]
     internal string? RaftEndpoint { get; init; }
 
-    /// <summary>True if a hub node is not ready because the hub knows it at another address. Null from other and from older nodes.</summary>
+    /// <summary>True if a hub node is not ready because the hub knows it at another address. Null from other nodes.</summary>
     [Id(160)]
     internal bool? AwaitsMove { get; init; }
 }
@@ -308,7 +307,7 @@ public sealed record ClusterStatus(
     [property: Id(1)] NodeStatus[] Nodes,
     [property: Id(2)] string[] Silent)
 {
-    /// <summary>Those of <see cref="Silent"/> that run and have not finished their start. Null from older nodes.</summary>
+    /// <summary>Those of <see cref="Silent"/> that run and have not finished their start.</summary>
     [Id(3)] internal StartingNode[]? Starting { get; init; }
 }
 
@@ -327,10 +326,10 @@ internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id
 [GenerateSerializer, Immutable, Alias("qs.NodeHealth")]
 public sealed record NodeHealth([property: Id(0)] AnswerContext Context, [property: Id(1)] string? NotReady)
 {
-    /// <summary>The name of the node; null from version 0.4 and earlier.</summary>
+    /// <summary>The name of the node.</summary>
     [Id(20)] internal string? Node { get; init; }
 
-    /// <summary>None from version 0.5 and earlier.</summary>
+    /// <summary>Why the node may lack changes.</summary>
     [Id(21)] internal Staleness Staleness { get; init; }
 }
 

@@ -23,7 +23,7 @@ public enum HubAnswerStatus : byte
 /// <param name="Leader">Who answered; null unless the status is Ok.</param>
 /// <param name="AppliedIndex">The Raft entry of which the leader has the state: all that is said here is in.</param>
 /// <param name="Cluster">Whose members they are; none unless the status is Ok.</param>
-/// <param name="Invited">Nodes that may become members, from those endpoints; a member may be among them that is about to be rebuilt. Null from a build that knows no invitations.</param>
+/// <param name="Invited">Nodes that may become members, from those endpoints; a member may be among them that is about to be rebuilt.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMembersAnswer")]
 public sealed record HubMembersAnswer(
     [property: Id(0)] HubAnswerStatus Status,
@@ -37,7 +37,7 @@ public sealed record HubMembersAnswer(
     /// <summary>The leader's commit index, which is not before the last change of the members.</summary>
     [Id(7)] public LogIndex CommitIndex { get; init; }
 
-    /// <summary>Term of the entry at <see cref="CommitIndex"/>; 0 from a build that says neither.</summary>
+    /// <summary>Term of the entry at <see cref="CommitIndex"/>.</summary>
     [Id(8)] public Term CommitTerm { get; init; }
 }
 
@@ -81,7 +81,7 @@ public sealed record HubProgress(
     [property: Id(10)] LogIndex MembersAsOf,
     [property: Id(11)] HubMemberInfo[]? Invited = null)
 {
-    /// <summary>Term of the applied entry; 0 where the node does not know it, and from a build that does not say it.</summary>
+    /// <summary>Term of the applied entry; 0 where the node does not know it.</summary>
     [Id(12)] public Term AppliedTerm { get; init; }
 }
 

@@ -68,7 +68,7 @@ public sealed record HubOverview(
     [property: Id(9)] RegionName Region,
     [property: Id(10)] Problem[] Problems)
 {
-    /// <summary>Null from older builds.</summary>
+    /// <summary>What the readers of rings report there; null if that is not known.</summary>
     [Id(11)]
     internal ReaderSummary? Readers { get; init; }
 }
@@ -108,7 +108,7 @@ public sealed record RegionOverview(
     [Id(14)]
     public string[]? Silent { get; init; }
 
-    /// <summary>Null from older builds.</summary>
+    /// <summary>What the readers of rings report there; null if that is not known.</summary>
     [Id(15)]
     internal ReaderSummary? Readers { get; init; }
 }
@@ -171,7 +171,7 @@ public interface IOverviewGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>
     /// As <see cref="Look"/>, with each node of the regions. They are reported only while somebody asks for them, so the first answers have those of some
-    /// regions or none: ask again. Earlier builds do not know it.
+    /// regions or none: ask again.
     /// </summary>
     /// <param name="except">Regions whose nodes the caller has already.</param>
     [Alias("LookAtNodes"), AlwaysInterleave]

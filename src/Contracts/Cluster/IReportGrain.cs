@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Contracts;
 
-/// <summary>Takes the reports of clients and embedded replicas (key: 0). Nodes before version 0.4 do not have it.</summary>
+/// <summary>Takes the reports of clients and embedded replicas (key: 0).</summary>
 [Alias("qs.IReport")]
 internal interface IReportGrain : IGrainWithIntegerKey, IExternalContract
 {

@@ -18,7 +18,7 @@ internal sealed record RosterEntry(
     [property: Id(5)] long Version,
     [property: Id(6)] bool IsRetired)
 {
-    /// <summary>Stands for both gateways. It is not an address, so earlier versions skip such an entry.</summary>
+    /// <summary>Stands for both gateways. It is not an address.</summary>
     public const string NoAddress = "-";
 
     /// <summary>Why a node without an address is missing, and what helps. It follows the node's name, and is not stored.</summary>

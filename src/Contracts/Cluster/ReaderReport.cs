@@ -54,12 +54,12 @@ internal sealed record ReaderReport(
     /// <summary>Those of the last hour.</summary>
     [Id(12)] public RequestCount RecentRequests { get; init; }
 
-    /// <summary>The requests that no earlier report has carried, by operation. Null from a package of version 0.5.</summary>
+    /// <summary>The requests that no earlier report has carried, by operation. Null for none.</summary>
     [Id(13)] public OperationCount[]? Operations { get; init; }
 
     /// <summary>The keys whose latest change it has applied but has not put to use, the newest first. Null for none.</summary>
     [Id(14)] public UnusedKey[]? Unused { get; init; }
 
-    /// <summary>What its problem means. Older packages, and other programs, send none.</summary>
+    /// <summary>What its problem means. Other programs may send none.</summary>
     [Id(15)] public ReaderReasons Reasons { get; init; }
 }

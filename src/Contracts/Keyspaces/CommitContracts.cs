@@ -20,24 +20,24 @@ public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
     [Id(3)] public string? OnBehalf { get; init; }
 
     /// <summary>
-    /// The newest history of <see cref="Cluster"/> that the sender has seen; none if it has seen none, and from older builds. The commands are
+    /// The newest history of <see cref="Cluster"/> that the sender has seen; none if it has seen none. The commands are
     /// committed in this history only. A node that knows another one as the newest refuses them all as Unavailable, and its answer names that one.
     /// </summary>
     [Id(4)] public HistoryId History { get; init; }
 
     /// <summary>
     /// Names of writers with a certificate, for the change log: one for each command, or one for all. They give no right, and are not part of what makes
-    /// a retry the same request. Null for none, and from older builds.
+    /// a retry the same request. Null for none.
     /// </summary>
     [Id(5)] public string?[]? Authors { get; init; }
 
     /// <summary>
     /// As <see cref="ReadRequirement.Credential"/>: one for each command, or one for all. Not part of what makes a retry the
-    /// same request. Null for none, and from older builds.
+    /// same request. Null for none.
     /// </summary>
     [Id(6)] internal string?[]? Credentials { get; init; }
 
-    /// <summary>From a client with a certificate to a region: one of its <see cref="WriteTokens"/>, for all commands. Null from older builds.</summary>
+    /// <summary>From a client with a certificate to a region: one of its <see cref="WriteTokens"/>, for all commands. Null for none.</summary>
     [Id(7)] internal string? Token { get; init; }
 
     /// <summary>Set by the gateway that has taken the call, if certificates are limited. It is never sent.</summary>

@@ -26,7 +26,7 @@ internal sealed record SummaryRequest([property: Id(0)] SummaryKind Kind, [prope
 }
 
 /// <summary>Describes only the keys that the caller may read.</summary>
-/// <param name="IsExact">False for an estimate. From a node before version 0.6, <paramref name="Keys"/> is then only a lower bound.</param>
+/// <param name="IsExact">False for an estimate.</param>
 /// <param name="ChangedAt">None if the last change is not among the recent records of the change log.</param>
 /// <param name="Samples">The first short values, which show what the keyspace is used for.</param>
 [GenerateSerializer, Immutable, Alias("qs.KeyspaceContents")]

@@ -43,14 +43,14 @@ public readonly record struct ReadRequirement(
 
     /// <summary>
     /// The id of the credential with which <see cref="OnBehalf"/> was authenticated; the node that answers checks that it still
-    /// exists. Null from older builds: then only the name is checked.
+    /// exists. If it is null, only the name is checked.
     /// </summary>
     [Id(6)] internal string? Credential { get; init; }
 
     /// <summary>Of a read that another node answers: the region of the node that was asked first, whose ring is meant.</summary>
     [Id(7)] internal string? Region { get; init; }
 
-    /// <summary>True from clients of version 0.4 on, which follow <see cref="AnswerContext.Ring"/>.</summary>
+    /// <summary>True if the caller follows <see cref="AnswerContext.Ring"/>. A node of version 0.7 makes a rollout wait for any other client.</summary>
     [Id(8)] internal bool KnowsRings { get; init; }
 }
 
@@ -119,7 +119,6 @@ public sealed record GetManyRequest(
 
     /// <summary>
     /// Not empty if a downstream node wants the values behind its stubs, which may have been replaced since: see <see cref="FetchBlocks"/>.
-    /// A node that does not know this field answers with the current values.
     /// </summary>
     [Id(4)] internal Payload Stubs { get; init; }
 

@@ -4,7 +4,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Contracts;
 
 /// <summary>
-/// Tells a replica that pulls from a relay when this node has more (key: the node id). Nodes before version 0.5 do not have it.
+/// Tells a replica that pulls from a relay when this node has more (key: the node id).
 /// </summary>
 [Alias("qs.ILogHead")]
 internal interface ILogHeadGrain : IGrainWithStringKey, IExternalContract

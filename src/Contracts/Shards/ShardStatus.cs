@@ -41,10 +41,10 @@ public sealed record ShardStatus(
     /// <summary>Where the values came from that reads needed and the node does not keep.</summary>
     [Id(13)] public ValueSources Values { get; init; } = new(0, 0, 0, 0, 0);
 
-    /// <summary>All owners of the current layout; null from older nodes.</summary>
+    /// <summary>All owners of the current layout.</summary>
     [Id(20)] public NodeId[]? Owners { get; init; }
 
-    /// <summary>All owners of the next layout; null unless <see cref="IsMoving"/>, and from older nodes.</summary>
+    /// <summary>All owners of the next layout; null unless <see cref="IsMoving"/>.</summary>
     [Id(21)] public NodeId[]? NextOwners { get; init; }
 
     /// <summary>About how long it will take to check its other rows; null if that is not known.</summary>

@@ -25,7 +25,7 @@ internal static class FilterEdits
         }
     }
 
-    /// <summary>After a change of exclusions. An exclusion that was written by hand stays as it is: version 0.5 evaluates it.</summary>
+    /// <summary>After a change of exclusions. An exclusion that was written by hand stays as it is.</summary>
     /// <param name="excluded">The groups that the change has excluded.</param>
     public static void UpdateExtension(FlagDocument flag, IEnumerable<string> excluded)
     {

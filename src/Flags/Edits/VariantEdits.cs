@@ -69,7 +69,7 @@ internal static class VariantEdits
             entry.RemoveTexts(field, names);
         }
 
-        // Packages of version 0.2 fail on an empty list.
+        // An entry with an empty list selects no caller.
         (allocation[kind] as JsonArray)?.RemoveAll(entry => entry.Field(field) is JsonArray { Count: 0 });
     }
 

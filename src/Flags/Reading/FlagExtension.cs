@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Quicksilver.Flags;
 
 /// <summary>
-/// Marks a flag that versions before 0.6 would give to the wrong callers, and names the attributes by which it draws. It is stored
-/// as a required filter of 0 %, which this version skips. So older readers find a valid flag that is off (design/flags.md).
+/// Marks a flag that Microsoft's library alone would give to the wrong callers, and names the attributes by which it draws. It is stored
+/// as a required filter of 0 %, which our readers skip. So other readers find a valid flag that is off (design/flags.md).
 /// </summary>
 /// <param name="PercentBy">The attribute that the percentages of the targeting filters hash; null for the library's draws.</param>
 /// <param name="SplitBy">The attribute that the percentiles of the variants hash; null for the user.</param>
@@ -20,7 +20,7 @@ internal sealed record FlagExtension(string? PercentBy = null, string? SplitBy =
         ? new(OrNull(fields.Text(nameof(PercentBy))), OrNull(fields.Text(nameof(SplitBy))))
         : null;
 
-    /// <summary>Throws <see cref="InvalidFlagException"/> if the filter has a mistake, or would not stop older readers.</summary>
+    /// <summary>Throws <see cref="InvalidFlagException"/> if the filter has a mistake, or would not stop other readers.</summary>
     public static void Check(FlagDocument flag)
     {
         string[] known = [nameof(PercentBy), nameof(SplitBy)];

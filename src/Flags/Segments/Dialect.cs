@@ -6,7 +6,7 @@ namespace Quicksilver.Flags;
 
 /// <summary>
 /// How another product reads an attribute of an unexpected type. An imported segment names its dialect in <c>$schema</c>, because
-/// version 0.5 rejects a segment with a new field.
+/// readers reject a segment with an unknown field.
 /// </summary>
 internal abstract partial class Dialect(string product)
 {

@@ -4,14 +4,14 @@ namespace Quicksilver.Flags;
 
 /// <summary>
 /// A computed group. A caller who meets all constraints of the key <c>segments/NAME</c> is in the group of that name, which flags target as
-/// any other. Earlier versions take the key for a flag that is off. Safe for concurrent use.
+/// any other. Other readers take the key for a flag that is off. Safe for concurrent use.
 /// </summary>
 internal sealed class Segment
 {
     public const string Prefix = "segments/";
     public const string Field = "constraints";
 
-    /// <summary>The text that a new segment is edited from. Without <c>enabled</c>, version 0.4 would report an invalid flag.</summary>
+    /// <summary>The text that a new segment is edited from. <c>enabled</c> is part of the stored form.</summary>
     public const string New = """{"enabled":false,"constraints":[]}""";
 
     public const int MaxOfFlag = 16;

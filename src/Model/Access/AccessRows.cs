@@ -6,16 +6,13 @@ internal static class AccessRows
     public const string PrincipalPrefix = "principal/";
     public const string RolePrefix = "role/";
 
-    /// <summary>Of the rows that are an <see cref="Issuer"/>. Earlier versions skip them.</summary>
+    /// <summary>Of the rows that are an <see cref="Issuer"/>.</summary>
     public const string IssuerPrefix = "issuer/";
 
-    /// <summary>Of the rows with the <see cref="TrustRule"/>s of a principal. Earlier versions skip them.</summary>
+    /// <summary>Of the rows with the <see cref="TrustRule"/>s of a principal.</summary>
     public const string TrustPrefix = "trust/";
 
-    /// <summary>
-    /// These rights are stored as roles with this prefix. Earlier versions ignore a role that does not exist, but drop a whole row for
-    /// an unknown word.
-    /// </summary>
+    /// <summary>These rights are stored as roles with this prefix.</summary>
     public const string RightRolePrefix = "quicksilver.right.";
 
     public static KeyspaceName Keyspace { get; } = KeyspaceName.Parse("quicksilver.access");

@@ -14,7 +14,7 @@ internal static class Author
     /// <summary>What is kept of the name of a certificate however long that of its user is.</summary>
     private const int MinCertificateLength = 12;
 
-    /// <summary>Cut to <see cref="Names.MaxLength"/>: released clients cannot read a longer name.</summary>
+    /// <summary>Cut to <see cref="Names.MaxLength"/>: clients cannot read a longer name.</summary>
     public static string Of(PeerName certificate, string? user = null)
     {
         var name = user is null

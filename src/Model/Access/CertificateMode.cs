@@ -14,7 +14,7 @@ internal enum CertificateMode
     Limited = 2,
 }
 
-/// <summary>The row of <see cref="AccessRows.Keyspace"/> that has the <see cref="CertificateMode"/>. Earlier versions skip it.</summary>
+/// <summary>The row of <see cref="AccessRows.Keyspace"/> that has the <see cref="CertificateMode"/>.</summary>
 internal static class CertificateRow
 {
     public const string Key = "certificates";

@@ -1,8 +1,7 @@
 namespace Quicksilver.Model;
 
 /// <summary>
-/// What <c>qs login</c> needs at one issuer, as the row <c>login/ISSUER</c> has it. It has a row of its own, because earlier versions
-/// drop an <see cref="Issuer"/> for an unknown word. Nodes tell all of it to callers without credentials.
+/// What <c>qs login</c> needs at one issuer, as the row <c>login/ISSUER</c> has it. Nodes tell all of it to callers without credentials.
 /// </summary>
 /// <param name="PublicSecret">The secret that some providers demand of installed programs, and do not treat as confidential.</param>
 /// <param name="RedirectUri">Passes <see cref="IsLoopback"/>. Without a port, any free one is used.</param>

@@ -3,7 +3,6 @@ namespace Quicksilver.Model;
 /// <summary>
 /// How a request names a caller with several principals, in place of one name: <c>blog@RULE,shop@RULE</c>. Each principal has the
 /// <see cref="CredentialId"/> of its trust rule, so the node that judges can leave out those whose rule was removed.
-/// Nodes of version 0.3 find no such principal, and reject the credential.
 /// </summary>
 internal static class PrincipalSet
 {

@@ -4,7 +4,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Revoked certificates as rows <c>certificate/KEYID</c> of <see cref="AccessRows.Keyspace"/>. The key revokes; the value only tells people whose it was.
-/// Earlier versions skip these rows: neither key nor value is that of a policy.
+/// Neither key nor value is that of a policy.
 /// </summary>
 internal static class RevocationRows
 {

@@ -6,7 +6,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Rows <c>signout/PERSON</c> of <see cref="AccessRows.Keyspace"/>. The value is a time in Unix milliseconds: the person's sign-ins at
-/// dashboards that began up to then have ended. Earlier versions skip these rows.
+/// dashboards that began up to then have ended.
 /// </summary>
 internal static class SignOutRows
 {

@@ -6,7 +6,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// A fixed text that proves who a principal is, for callers that cannot sign tokens: <c>qss_ID_RANDOM</c>. The policy has its id and hash among
-/// <see cref="AccessRule.Keys"/>, in base64 as those are. So earlier builds read the row, and take the secret for a key that verifies nothing.
+/// <see cref="AccessRule.Keys"/>, in base64 as those are.
 /// </summary>
 internal static class StaticSecret
 {

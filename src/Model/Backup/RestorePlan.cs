@@ -8,7 +8,7 @@ namespace Quicksilver.Model;
 internal readonly record struct RestorePlan(Revision Revision, bool IsCopy)
 {
     /// <summary>
-    /// In the plan itself, so that an older node rejects it. That node would ignore another file, and replace the real hub.
+    /// In the plan itself, because a node that missed a separate file would replace the real hub.
     /// </summary>
     private const string CopyMark = " copy";
 

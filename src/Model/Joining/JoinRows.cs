@@ -5,8 +5,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// The rows of <see cref="AccessRows.Keyspace"/> by which machines join, from feature level 8 on. Their values are JSON. Earlier versions
-/// skip them, because neither key nor value is that of a policy. See docs/internals/design/joining.md.
+/// The rows of <see cref="AccessRows.Keyspace"/> by which machines join, from feature level 8 on. Their values are JSON. Neither key nor
+/// value is that of a policy. See docs/internals/design/joining.md.
 /// </summary>
 internal static class JoinRows
 {

@@ -7,7 +7,7 @@ internal sealed record KnownMember(string Name, string Raft, string Gateway, str
 {
     /// <summary>
     /// The name from which the member got the IP address of its gateway and HTTP port; null if there is none. Not every machine can
-    /// resolve it, and version 0.6 drops it.
+    /// resolve it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Host { get; init; }

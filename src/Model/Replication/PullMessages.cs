@@ -27,7 +27,7 @@ public sealed record OpenPullRequest(
     /// </summary>
     [Id(9)] public HistoryId Newest { get; init; }
 
-    /// <summary>The caller has completed a backup up to <see cref="Position"/>, and needs no session. Older builds ignore this, and open one.</summary>
+    /// <summary>The caller has completed a backup up to <see cref="Position"/>, and needs no session.</summary>
     [Id(10)] public bool IsBackedUp { get; init; }
 
     /// <summary>As <see cref="OpenSnapshotRequest.AcceptsStubs"/>. If such a child is empty and its region is sharded, the answer is <see cref="OpenPullStatus.TooOld"/>.</summary>
@@ -98,19 +98,19 @@ public sealed record OpenPullAnswer(
     [property: Id(6)] NodeId[] Path,
     [property: Id(7)] ChainHash Chain)
 {
-    /// <summary>The histories of restores that an operator has declared mistakes. Null for none, and from older builds.</summary>
+    /// <summary>The histories of restores that an operator has declared mistakes. Null for none.</summary>
     [Id(20)] public HistoryId[]? Dismissed { get; init; }
 
-    /// <summary>True if <see cref="Source"/> names a restore that the source has only heard of. Never from older builds.</summary>
+    /// <summary>True if <see cref="Source"/> names a restore that the source has only heard of.</summary>
     [Id(21)] public bool IsRestoreUnconfirmed { get; init; }
 
     /// <summary>Always <see cref="FeatureLevels.Baseline"/>. Without it, the <c>qs</c> of 0.7 would not compress a backup.</summary>
     [Id(22)] internal int FeatureLevel { get; init; }
 
-    /// <summary>A hub member's signature of the history of a restored hub. Null without a restore, and from older builds.</summary>
+    /// <summary>A hub member's signature of the history of a restored hub. Null without a restore.</summary>
     [Id(23)] internal PeerProof? RestoreProof { get; init; }
 
-    /// <summary>Only for <see cref="OpenPullRequest.IsBackedUp"/>: the cluster's nodes, as text. Null from older builds.</summary>
+    /// <summary>Only for <see cref="OpenPullRequest.IsBackedUp"/>: the cluster's nodes, as text.</summary>
     [Id(24)] internal string? Roster { get; init; }
 }
 
@@ -132,7 +132,7 @@ public sealed record SourceDescription(
     /// <summary><see cref="TimeCorrections.Text"/>, for backups.</summary>
     [Id(21)] internal string? Corrections { get; init; }
 
-    /// <summary>The hub's time, for a paused replica, which gets no pages. None if it is not known, and from older builds.</summary>
+    /// <summary>The hub's time, for a paused replica, which gets no pages. None if it is not known.</summary>
     [Id(22)] internal LogTime LogTime { get; init; }
 
     /// <inheritdoc cref="OpenPullAnswer.FeatureLevel"/>
@@ -209,7 +209,7 @@ public sealed record LogPage(
     [property: Id(12)] ChainHash Chain = default,
     [property: Id(13)] ulong Checksum = 0)
 {
-    /// <summary>True if an operator has paused the source's own replication. Never from older builds.</summary>
+    /// <summary>True if an operator has paused the source's own replication.</summary>
     [Id(14)] public bool IsSourcePaused { get; init; }
 
     /// <summary>True where it is as its source made it.</summary>

@@ -15,7 +15,7 @@ internal sealed record OperationTotals(
     [property: Id(2)] RequestCount Usual,
     [property: Id(3)] RequestCount Latest)
 {
-    /// <summary>Null from nodes of version 0.6.</summary>
+    /// <summary>Null if it is not known.</summary>
     [Id(4)]
     public OperationPace? Pace { get; init; }
 
@@ -44,7 +44,7 @@ internal sealed record ApplicationOperations(
     [property: Id(4)] OperationTotals[] Operations,
     [property: Id(5)] bool IsComplete)
 {
-    /// <summary>Of all operations together. Null from nodes of version 0.6.</summary>
+    /// <summary>Of all operations together. Null if it is not known.</summary>
     [Id(6)]
     public OperationPace? Pace { get; init; }
 }

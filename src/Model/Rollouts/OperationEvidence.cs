@@ -31,7 +31,7 @@ internal sealed record OperationEvidence(
     int Ring, string Application, string Operation, OperationVerdict Verdict, RequestCount Before, RequestCount WithChange,
     RequestCount Elsewhere, IReadOnlyList<EvidencePoint> Points)
 {
-    /// <summary>Null if there is no doubt about it. It is not a verdict, because older nodes could not read a new one.</summary>
+    /// <summary>Null if there is no doubt about it.</summary>
     public DoubtKind? Doubt { get; init; }
 
     /// <summary>The reason of a hold.</summary>

@@ -36,7 +36,7 @@ internal sealed record OperationPace
     [Id(6), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public double Pause { get; init; }
 
-    /// <summary>Null if no pace is known, as with nodes of version 0.6.</summary>
+    /// <summary>Null if no pace is known.</summary>
     public static OperationPace? Sum(IEnumerable<OperationPace?> paces) => paces.OfType<OperationPace>().Aggregate(
         (OperationPace?)null, (sum, one) => sum is null ? one : sum.Add(one));
 

@@ -16,10 +16,7 @@ internal enum OrderKind
     Discard,
     Push,
 
-    /// <summary>
-    /// Discards a held change if exactly the listed keys are pending. It is a kind of its own because an older leader would ignore a new
-    /// property, and discard everything.
-    /// </summary>
+    /// <summary>Discards a held change if exactly the listed keys are pending.</summary>
     DiscardListed,
 }
 
@@ -49,7 +46,7 @@ internal sealed record RolloutOrder(OrderKind Kind)
     /// <summary>Of <see cref="OrderKind.DiscardListed"/>.</summary>
     public PendingList? Listed { get; init; }
 
-    /// <summary>In which it was sent, so that a restored hub does not carry it out again. Version 0.3 sends none.</summary>
+    /// <summary>In which it was sent, so that a restored hub does not carry it out again. A stored order may have none.</summary>
     public string? History { get; init; }
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutOrder);

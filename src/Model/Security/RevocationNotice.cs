@@ -7,7 +7,7 @@ internal static class RevocationNotice
 {
     private const int MaxRequestBytes = 64;
 
-    /// <summary>Ends the request of a probe. Older gateways skip it, and older callers, which do not send it, get no answer.</summary>
+    /// <summary>Ends the request of a probe. A caller that does not send it gets no such answer.</summary>
     public static ReadOnlySpan<byte> Question => "WHY"u8;
 
     public static ReadOnlySpan<byte> Answer => "QSREVOKED"u8;

@@ -36,7 +36,7 @@ internal sealed class AuthoredCommands : IReadOnlyList<ReadOnlyMemory<byte>>
     public static string? AuthorOf(IReadOnlyList<ReadOnlyMemory<byte>> commands, int index) =>
         At((commands as AuthoredCommands)?._authors, index);
 
-    /// <summary>Null for a command that is not a principal's, or that has passed a node of an older build.</summary>
+    /// <summary>Null for a command that is not a principal's.</summary>
     public static string? CredentialOf(IReadOnlyList<ReadOnlyMemory<byte>> commands, int index) =>
         At((commands as AuthoredCommands)?._credentials, index);
 

@@ -108,7 +108,7 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     {
         var newest = nodes.Max(node => node.Position.Revision.Value);
 
-        // Regions of older builds do not report. That they pull is known all the same.
+        // A region may not have reported yet. That it pulls is known all the same.
         var children =
             from child in nodes.SelectMany(node => node.Children)
             where child.Gateway.Length > 0 && child.Region != self

@@ -51,7 +51,7 @@ internal sealed class RegionValueSources(IRegionLinks links, IHubReader upstream
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // A link that has just closed, or a node of an older build. The next source is asked.
+            // A link that has just closed. The next source is asked.
             return null;
         }
     }

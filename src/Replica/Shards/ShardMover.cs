@@ -132,7 +132,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
         var isRecheck = _store.Shards.TakeStrayStub();
         if (_known.Goal != goal || (isRecheck && _known.IsSettled))
         {
-            // Without a table and without stubs there is nothing to write, so the store stays as older builds know it.
+            // Without a table and without stubs there is nothing to write, so the store keeps its format.
             var isSettled = map.Problem is null && ((map.Revision == Revision.None && !hasStubs) || (!isRecheck && ShardPass.IsSettled(_store, goal)));
             (_known, _pass) = (new(goal, map, Suspected(_known, map, goal), isSettled), null);
             _mayHaveGarbage &= !isSettled;

@@ -19,8 +19,8 @@ internal sealed class UpstreamHistory(HistoryFence fence, Func<string, bool> isN
     private readonly ConditionalWeakTable<LinkSession, StrongBox<AnswerContext>> _members = new();
 
     /// <summary>
-    /// False if the session is to a hub member of a replaced history. That is asked once for each session, and only after a restore: a member of an
-    /// older build would take a write whatever history it names. Throws <see cref="QuicksilverException"/> (NotCommitted) if the member does not say.
+    /// False if the session is to a hub member of a replaced history, which then gets no call at all. That is asked once for each session, and
+    /// only after a restore. Throws <see cref="QuicksilverException"/> (NotCommitted) if the member does not say.
     /// </summary>
     public async ValueTask<bool> MayUseAsync(LinkSession session)
     {

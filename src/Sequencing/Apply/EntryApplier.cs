@@ -343,7 +343,7 @@ public sealed class EntryApplier
         {
             // By the state, so another try may be judged otherwise: not Invalid, which is final.
             var reasons = problem == AccessPolicy.UnknownRow ? ErrorReasons.UnknownAccessRow : ErrorReasons.None;
-            return CommitOutcome.Denied(problem) with { StatedReasons = reasons };
+            return CommitOutcome.Denied(problem) with { Reasons = reasons };
         }
 
         if (((command.Options & CommandOptions.SkipUnchanged) != 0 || keyspace.Settings.SkipUnchanged) && rows == 0 && _access.MayCompare(principal, command, now)

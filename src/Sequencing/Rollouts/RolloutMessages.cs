@@ -44,7 +44,7 @@ internal sealed record RegionEvidence(
     /// <summary>After this time, a node has had a report from each reader that runs.</summary>
     public const long SilenceMilliseconds = 30_000;
 
-    /// <summary>Null if a node of version 0.5 has made the report.</summary>
+    /// <summary>Null if the region has not reported its readers.</summary>
     public IReadOnlyList<ApplicationOperations>? Operations { get; init; }
 
     /// <summary>When one of its nodes last started, and so lost its reports.</summary>

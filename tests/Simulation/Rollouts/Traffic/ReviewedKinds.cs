@@ -250,7 +250,7 @@ internal static class ReviewedKinds
     {
         var failing = Between(random, 0.005, 0.05);
         var scenario = OnAll(Application(random, Scale(random, 1.0 / 60, 0.2)), (_, usual) => Worse(usual, failing));
-        return scenario with { History = TimeSpan.FromMinutes(random.Next(10, 61)), HasOldPackages = random.Next(5) == 0 };
+        return scenario with { History = TimeSpan.FromMinutes(random.Next(10, 61)), NamesNoOperations = random.Next(5) == 0 };
     }
 
     // A few operations get most of the traffic, and one application in ten is large.

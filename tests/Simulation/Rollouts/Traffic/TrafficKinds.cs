@@ -31,8 +31,8 @@ internal static class TrafficKinds
         // As the invalid setting of Facebook in September 2010.
         new("the canary overloads a shared database", true, random => Shop(
             random, 0.1, (name, at, usual) => name == Checkout && at.Seconds > 20 ? usual with { Failing = 0.5 } : usual)),
-        new("old packages fail", true, random =>
-            Shop(random, 0.5, (_, at, usual) => at.HasChange ? usual with { Failing = 0.1 } : usual) with { HasOldPackages = true }),
+        new("a program without operations fails", true, random =>
+            Shop(random, 0.5, (_, at, usual) => at.HasChange ? usual with { Failing = 0.1 } : usual) with { NamesNoOperations = true }),
 
         Innocent("nothing happens", _ => (_, _, usual) => usual),
         Innocent("a shared outage", random =>

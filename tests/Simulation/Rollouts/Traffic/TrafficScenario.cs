@@ -53,8 +53,8 @@ internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
     /// <summary>By region and instance: when a deployment replaces that instance, as <see cref="Moment.Seconds"/>; null for never.</summary>
     public Func<int, int, double?> ReplacedAt { get; init; } = static (_, _) => null;
 
-    /// <summary>True for packages of version 0.5, which name no operations.</summary>
-    public bool HasOldPackages { get; init; }
+    /// <summary>True for programs that report by themselves, and name no operations.</summary>
+    public bool NamesNoOperations { get; init; }
 
     /// <summary>When a kill switch is pushed before the change, as <see cref="Moment.Seconds"/>; null for never.</summary>
     public int? PushedAt { get; init; }

@@ -186,7 +186,7 @@ internal sealed class TrafficSimulation : TimeProvider
         _twentiethFailureAt ??= _failures >= 20 ? _now : null;
         if (_now >= instance.ReportsAt)
         {
-            region.Take(ref node, instance.Report(region.Revision, _scenario.HasOldPackages));
+            region.Take(ref node, instance.Report(region.Revision, _scenario.NamesNoOperations));
         }
     }
 }
