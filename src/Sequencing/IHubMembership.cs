@@ -75,7 +75,7 @@ public interface IHubMembership
     internal IReadOnlyList<(NodeId Node, string Text)> Unreached => [];
 
     /// <inheritdoc cref="MemberMover.MoveAsync"/>
-    internal Task<MoveVerdict> MoveAsync(CancellationToken cancellation) => throw new NotSupportedException();
+    internal Task<MoveVerdict> MoveAsync(CancellationToken cancellation);
 
     /// <summary>The last entry that this member knows to be committed; null if there is none.</summary>
     internal RaftFloor? Committed => null;
@@ -97,7 +97,7 @@ public interface IHubMembership
     }
 
     /// <summary>On the leader: as <see cref="TimeCorrector.CorrectAsync"/>.</summary>
-    internal Task<TimeVerdict> CorrectTimeAsync(LogTime caller, CancellationToken cancellation) => throw new NotSupportedException();
+    internal Task<TimeVerdict> CorrectTimeAsync(LogTime caller, CancellationToken cancellation);
 
     /// <summary>On the leader: runs work after a read barrier, while the membership does not change.</summary>
     internal Task<T> AloneAsync<T>(Func<Task<T>> work, CancellationToken cancellation) => work();

@@ -15,12 +15,6 @@ public interface IHubPeers
     /// </summary>
     Task<MembershipAnswer?> AskAsync(CancellationToken cancellation);
 
-    /// <summary>Is not called: a node that joins finds out through Raft that it was added.</summary>
-    Task<HubConfiguration?> FindAgreedAsync(StoreProgress own, CancellationToken cancellation) => Task.FromResult<HubConfiguration?>(null);
-
-    /// <summary>Is not called: a node that joins copies like a member that is behind.</summary>
-    Task<HubConfiguration> FillAsync(NodeStore store, CancellationToken cancellation) => throw new NotSupportedException($"Use {nameof(ReceiveAsync)}.");
-
     /// <summary>
     /// Copies the change log of another member, up to its state after one Raft entry, <paramref name="atLeast"/> or a later one. Returns that state; until the
     /// caller has begun the Raft log there, the store is that of no entry. Null if only a snapshot helps, or has helped as far as it can: always, by default. Throws

@@ -33,6 +33,11 @@ public sealed class ContractManifestTests
 
     /// <summary>The last release may still send these fields, which must not be read as others.</summary>
     [Theory]
+    [InlineData("qs.NodeStatus", 24u)]
+    [InlineData("qs.OpenPullRequest", 8u)]
+    [InlineData("qs.OpenSnapshotRequest", 7u)]
+    [InlineData("qs.PeerRequest", 4u)]
+    [InlineData("qs.RegionReport", 3u)]
     [InlineData("qs.ReaderCount", 1u, 2u, 3u, 4u)]
     [InlineData("qs.ReaderRecord", 9u)]
     [InlineData("qs.ReaderSummary", 3u)]

@@ -204,6 +204,9 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
         {
             var hub = new Api.AdminProtocol.ReachRequest { Operation = (uint)operation, Gateway = cluster.Live.Gateway("hub") };
             await Eventually.TrueAsync(async () => (await entry.ReachAsync(hub, Stop)).Node == "hub", "the link to the hub", Stop);
+
+            // The qs of the last release calls only the grains that are listed.
+            Assert.True((await entry.ReachAsync(hub, Stop)).Grains["qs.overview"]);
         }
 
         return entry;

@@ -43,7 +43,7 @@ internal static class AdminMethods
 
         // Not relayed. Only callers with a certificate make these calls.
         .. Of<IOverviewGrain>(Unspecified, "Report", "Wanted"),
-        .. Of<IHubGrain>(Unspecified, "Join", "JoinAs", "Progress"),
+        .. Of<IHubGrain>(Unspecified, "JoinAs", "Progress"),
         .. Of<IReadersGrain>(Unspecified, "OfRings", "Operations"),
         .. Of<ILogHeadGrain>(Unspecified, "After"),
         .. Of<IAccessGrain>(Unspecified, "Wait", "Read"),

@@ -74,7 +74,7 @@ internal static class CertificateModeCommand
             var logged = await CommitAsync(run, rows, CertificateMode.Log, needs);
             var position = run.Client.Session!.Value.Position with { Revision = logged.Revision };
             await NodeReach.WaitAsync(
-                run, node => !(node.AccessPosition ?? node.Position).Covers(position), node => node.Condition != NodeCondition.Disconnected);
+                run, node => node.AccessPosition?.Covers(position) != true, node => node.Condition != NodeCondition.Disconnected);
         }
 
         var result = await CommitAsync(run, rows, mode, needs);

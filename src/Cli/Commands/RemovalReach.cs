@@ -35,31 +35,21 @@ internal static class RemovalReach
         }
     }
 
-    private static bool Enforces(NodeStatus node, LogPosition removal, bool isCertificate)
-    {
-        if (!HasRights(node))
-        {
-            // It refuses all tokens and secrets.
-            return !isCertificate || node.AccessPosition?.Covers(removal) == true;
-        }
-
-        return (node.AccessPosition ?? node.Position).Covers(removal);
-    }
+    /// <summary>A node without the rights refuses all tokens and secrets.</summary>
+    private static bool Enforces(NodeStatus node, LogPosition removal, bool isCertificate) =>
+        (!isCertificate && !HasRights(node)) || node.AccessPosition?.Covers(removal) == true;
 
     private static bool HasRights(NodeStatus node) =>
         !Subscription.TryCreate(node.AllKeyspaces ?? node.Keyspaces, out var held, out _) || held.Includes(AccessPolicy.Keyspace);
 
-    private static bool MayCatchUp(NodeStatus node) =>
-        node.Condition != NodeCondition.Disconnected && (node.AccessPosition is not null || HasRights(node));
+    private static bool MayCatchUp(NodeStatus node) => node.Condition != NodeCondition.Disconnected;
 
     private static void Warn(Invocation run, Inspection inspection, List<NodeStatus> behind)
     {
         const string Learns = "It learns of the change when it is connected to the hub.";
         List<string> warnings =
         [
-            .. behind.Select(node => node.AccessPosition is null && !HasRights(node)
-                ? $"{node.Node} still accepts it, as it does not replicate '{AccessPolicy.Keyspace}'. Add that to its Keyspaces."
-                : $"{node.Node} may still accept what was removed. Its state: {node.State.TrimEnd('.')}."),
+            .. behind.Select(node => $"{node.Node} may still accept what was removed. Its state: {node.State.TrimEnd('.')}."),
             .. inspection.Unseen.Select(missing => $"{missing} was not reached, and may still accept what was removed. {Learns}"),
             .. inspection.Findings.Where(problem => problem is { Level: HealthLevel.Silent, Region: not null, Node: null })
                 .Select(problem => $"region {problem.Region} was not reached, and may still accept what was removed. {Learns}"),

@@ -203,7 +203,7 @@ public sealed record NodeStatus(
     public HistoryId[]? DismissedRestores { get; init; }
 
     /// <summary>
-    /// The node enforces all removals of access up to here, whether it has applied that far or not. Null if it has no access rows.
+    /// The node enforces all removals of access up to here, whether it has applied that far or not.
     /// </summary>
     [Id(80)]
     public LogPosition? AccessPosition { get; init; }

@@ -135,10 +135,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     /// A node that is no member, is invited, and has a copy of the state, asks to become one. Begins it and answers at once; the node
     /// hears of its membership through Raft. Refused where it is not invited.
     /// </summary>
-    [Alias("Join"), AlwaysInterleave]
-    Task<HubChangeAnswer> Join(NodeId newcomer);
-
-    /// <summary>As <see cref="Join"/>, by a node that says what its build can do: a hub above the first feature level takes no other.</summary>
+    /// <param name="supportedFeatureLevel">The highest that its build can apply. It must not be below that of the hub.</param>
     [Alias("JoinAs"), AlwaysInterleave]
     Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel);
 

@@ -80,9 +80,6 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     public Task<HubChangeAnswer> CorrectTime(LogTime callerClock) => ChangeAsync(leader => leader.CorrectTime(callerClock));
 
     /// <inheritdoc/>
-    public Task<HubChangeAnswer> Join(NodeId newcomer) => ChangeAsync(leader => leader.AddMember(newcomer));
-
-    /// <inheritdoc/>
     public Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel) => ChangeAsync(leader => leader.AddMemberAs(newcomer, supportedFeatureLevel));
 
     /// <inheritdoc/>

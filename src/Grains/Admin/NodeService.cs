@@ -50,10 +50,6 @@ public interface INodeService : IGrainService
     [Alias("InviteMember"), ResponseTimeout("00:00:09")]
     Task<HubChangeAnswer> InviteMember(HubMemberInfo newcomer);
 
-    /// <summary>As <see cref="IHubGrain.Join"/>, where this node leads.</summary>
-    [Alias("AddMember"), ResponseTimeout("00:00:05")]
-    Task<HubChangeAnswer> AddMember(NodeId newcomer);
-
     /// <summary>As <see cref="IHubGrain.JoinAs"/>, where this node leads.</summary>
     [Alias("AddMemberAs"), ResponseTimeout("00:00:05")]
     Task<HubChangeAnswer> AddMemberAs(NodeId newcomer, int supportedFeatureLevel);
@@ -68,8 +64,7 @@ public interface INodeService : IGrainService
 
     /// <summary>As <see cref="IHubGrain.CorrectTime"/>, if this node leads.</summary>
     [Alias("CorrectTime"), ResponseTimeout("00:00:09")]
-    Task<HubChangeAnswer> CorrectTime(LogTime callerClock) =>
-        throw new NotSupportedException($"{GetType()} does not implement {nameof(CorrectTime)}.");
+    Task<HubChangeAnswer> CorrectTime(LogTime callerClock);
 
     /// <summary>Leaves the next election to others, for 2 s at most. Answers at once.</summary>
     [Alias("StandAside"), ResponseTimeout("00:00:05")]
@@ -140,9 +135,6 @@ public sealed class NodeService(
 
     /// <inheritdoc/>
     public Task<HubChangeAnswer> InviteMember(HubMemberInfo newcomer) => changes.InviteAsync(newcomer);
-
-    /// <inheritdoc/>
-    public Task<HubChangeAnswer> AddMember(NodeId newcomer) => AddMemberAs(newcomer, EntryApplier.FirstFeatureLevel);
 
     /// <inheritdoc/>
     public Task<HubChangeAnswer> AddMemberAs(NodeId newcomer, int supportedFeatureLevel) => Task.FromResult(changes.Add(newcomer, supportedFeatureLevel));

@@ -135,7 +135,6 @@ internal sealed class RightsTable
             Row((IHubGrain grain) => grain.Move()).Limited(MayChangeCluster),
 
             // Only a hub node joins the hub, and its certificate is unrestricted.
-            Row((IHubGrain grain) => grain.Join(default)).Limited(Nobody),
             Row((IHubGrain grain) => grain.JoinAs(default, 0)).Limited(Nobody),
 
             // Administration for a principal, whose rights AdminHandler then judges. The caller needs the right for the inner call

@@ -154,7 +154,7 @@ public sealed partial class AccessTests
                 case ["describe"]:
                     return (await session.Grains.GetGrain<ILogSourceGrain>(Node).Describe()).ToString();
                 case ["join", var newcomer]:
-                    return SaidOf(await hub.Join(NodeId.Parse(newcomer)));
+                    return SaidOf(await hub.JoinAs(NodeId.Parse(newcomer), FeatureLevels.Supported));
                 case ["remove", var member]:
                     return HeardOf(await hub.Remove(NodeId.Parse(member), force: false));
                 case ["repair", var member]:

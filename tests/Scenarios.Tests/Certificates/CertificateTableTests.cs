@@ -36,7 +36,7 @@ public sealed class CertificateTableTests(LimitedCluster limited) : IClassFixtur
         ("reader", "IReportGrain.Take"),
         ("reader backup ap", "ILogSourceGrain.Open ISnapshotSourceGrain.Open"),
         (None + "|", "IShardGrain.CommitMany ICatalogGrain.CommitMany ICommitGrain.CommitMany IAdminGrain.Call"),
-        (None, "IHubGrain.Remove IHubGrain.Repair IHubGrain.Invite IHubGrain.Transfer IHubGrain.Upgrade IHubGrain.Join IHubGrain.JoinAs IHubGrain.Move"),
+        (None, "IHubGrain.Remove IHubGrain.Repair IHubGrain.Invite IHubGrain.Transfer IHubGrain.Upgrade IHubGrain.JoinAs IHubGrain.Move"),
         (None, "IHubGrain.DismissRestore IHubGrain.CorrectTime IPeerGrain.Open IShardStoreGrain.Fetch"),
         (None, "IReplicationGrain.Pause IReplicationGrain.Resume IReplicationGrain.Pin IReplicationGrain.Unpin"),
     }.SelectMany(row => row.Methods.Split(' ').Select(method => (method, row.Callers))).ToDictionary();
