@@ -197,7 +197,7 @@ internal static class DashboardCommand
         };
     }
 
-    /// <summary>A refused token, or a node that is too old, is reported in the terminal.</summary>
+    /// <summary>A refused token is reported in the terminal.</summary>
     private static async Task RequireAdmissionAsync(Invocation run)
     {
         try

@@ -73,7 +73,7 @@ internal sealed class LoginCommand(CommonOptions common)
             : last?.Cluster.Authorities;
 
         var (node, offer) = await FindNodeAsync(gateways, authorities, run);
-        var cluster = new KnownCluster(offer?.Cluster, node.ClusterName, gateways, authorities);
+        var cluster = new KnownCluster(offer.Cluster, node.ClusterName, gateways, authorities);
 
         // Before the person is asked for anything.
         await contexts.Place(cluster, wanted).File.ChangeAsync(() => Task.FromResult<SavedLogin?>(null), run.Cancellation);
@@ -118,7 +118,7 @@ internal sealed class LoginCommand(CommonOptions common)
             : throw new FormatException("Name the HTTP port of a node as HOST:PORT, as in: qs login 10.1.0.1:8080 --authorities ca.pem");
     }
 
-    private static async Task<(LoginNode Node, LoginOffer? Offer)> FindNodeAsync(string[] gateways, string? authorities, Invocation run)
+    private static async Task<(LoginNode Node, LoginOffer Offer)> FindNodeAsync(string[] gateways, string? authorities, Invocation run)
     {
         for (var i = 0; ; i++)
         {
@@ -135,16 +135,13 @@ internal sealed class LoginCommand(CommonOptions common)
     }
 
     /// <param name="last">Of the last sign-in, if that was to the same cluster.</param>
-    private LoginIssuer[] IssuersOf(ParseResult parsed, LoginOffer? offer, LoginIssuer? last)
+    private LoginIssuer[] IssuersOf(ParseResult parsed, LoginOffer offer, LoginIssuer? last)
     {
         var (wanted, client) = (parsed.GetValue(_issuer), parsed.GetValue(_client));
-        var known = offer?.Issuers ?? (last is null ? [] : [last]);
+        var known = offer.Issuers;
         var found = Array.FindAll(known, one => one.Name == (wanted ?? last?.Name) || one.Url == wanted) switch
         {
             [_, ..] named => named,
-            _ when offer is null => wanted is not null && client is not null
-                ? [new LoginIssuer(wanted, wanted, client, [])]
-                : throw new FormatException("A node before version 0.4 does not name its issuers. Add --issuer URL and --client-id ID."),
             _ when wanted is null || known is [] => known,
             _ => throw new FormatException($"The node's region has no issuer '{wanted}'. It has {NamesOf(known)}."),
         };
@@ -221,11 +218,6 @@ internal sealed class LoginCommand(CommonOptions common)
         if (tokens.RefreshToken is null)
         {
             run.Warn($"The sign-in ends at {tokens.Expires:u}, as the issuer gave no refresh token. Allow the scope offline_access there.");
-        }
-
-        if (cluster.Uuid is null)
-        {
-            run.Warn("A node before version 0.4 does not tell the UUID of its cluster. It is known by its addresses and its authority.");
         }
 
         WarnOfVariables(run, cluster);
