@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client.Protocol;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
