@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Quicksilver.Api;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -93,7 +92,7 @@ internal static class BrowserFlow
             }
 
             // PKCE ties the code to this sign-in, so a provider that leaves the nonce out is accepted.
-            return Jwt.ClaimsOf(result.IdentityToken ?? "")?.ValuesOf("nonce").Any(given => given != nonce) == true
+            return Api.Jwt.ClaimsOf(result.IdentityToken ?? "")?.ValuesOf("nonce").Any(given => given != nonce) == true
                 ? throw new LoginException("The issuer has answered with the token of another sign-in. Run 'qs login' again.")
                 : result.TokenResponse;
         }
@@ -125,7 +124,7 @@ internal static class BrowserFlow
     }
 
     private static Parameters ParametersOf(IssuerCalls issuer, string scope) =>
-        OfflineAccess.NeedsConsent(issuer.Issuer.Url, scope.Split(' ')) ? new() { { "prompt", "consent" } } : [];
+        Api.OfflineAccess.NeedsConsent(issuer.Issuer.Url, scope.Split(' ')) ? new() { { "prompt", "consent" } } : [];
 
     private static OidcClient ClientOf(IssuerCalls issuer, string scope, string redirect) => new(new()
     {
