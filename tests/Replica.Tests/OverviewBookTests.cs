@@ -22,7 +22,10 @@ public sealed class OverviewBookTests
     private static NodeStatus Node(string name, RegionName region, long revision = 7, params ChildStatus[] children) => new(
         NodeId.Parse(name), region == Hub ? NodeRole.Hub : NodeRole.Replica, region, $"{name}:30000", Cluster, new(LogId.Main, new(1, 1), new(revision)), default,
         region == Hub ? RaftRole.Leader : RaftRole.None, new(1), 0, TimeSpan.Zero, region == Hub ? "leading" : "pulling", [], children, 0, "0.1.0",
-        TimeSpan.FromHours(1), 100L << 30, 0, 0, region == Hub ? [name] : [], [], new(1))@@1@@    {@@1@@        Condition = region == Hub ? NodeCondition.Leading : NodeCondition.Pulling,@@1@@    };
+        TimeSpan.FromHours(1), 100L << 30, 0, 0, region == Hub ? [name] : [], [], new(1))
+    {
+        Condition = region == Hub ? NodeCondition.Leading : NodeCondition.Pulling,
+    };
 
     private OverviewBook NewHub(params ChildStatus[] children)
     {
