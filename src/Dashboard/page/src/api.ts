@@ -125,7 +125,7 @@ export interface NodeStatus {
     scrub?: { passes: number; secondsAgo?: number; damage?: string } | null;
     members?: string[] | null;
 
-    /** Not of hub members and older nodes. */
+    /** Not of hub members. */
     replication?: { source: string | null; candidates: string[]; pause: Override | null; pin: Override | null };
 
     /** Only in a sharded region. */
@@ -140,7 +140,7 @@ export interface Shards {
     owned: number[];
     complete: number[];
 
-    /** Of the whole region; empty from older nodes. */
+    /** Of the whole region. */
     owners: string[];
     cacheOnly: boolean;
     moving: boolean;
@@ -172,7 +172,7 @@ export const me = signal<Me | null | undefined>(undefined);
 
 /** An answer that is an error, or none at all (status 0). */
 export class Problem extends Error {
-    /** @param reasons As in docs/reference/errors.md. The server finds them also for the answer of an older node. */
+    /** @param reasons As in docs/reference/errors.md. */
     constructor(
         readonly status: number, readonly title: string, detail: string, readonly outcome: string | null = null,
         readonly reasons: readonly string[] = [],

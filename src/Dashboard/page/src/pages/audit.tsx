@@ -189,7 +189,7 @@ function Row({ made, origin, words, part, undo }: {
         <tr>
             <td><time dateTime={made.committedAt}>{moment(made.committedAt)}</time></td>
             <td>{made.isStep ? <span class="soft">the hub</span>
-                : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a certificate with version 0.1 or before qs hub upgrade">-</span> : <a href={to.audit('', made.principal)}><ShownWriter of={made.principal} /></a>}</td>
+                : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a change from before the hub recorded names">-</span> : <a href={to.audit('', made.principal)}><ShownWriter of={made.principal} /></a>}</td>
             <td>
                 {isBatched && (
                     <div class="extent">

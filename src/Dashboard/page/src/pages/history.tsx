@@ -121,7 +121,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
     return (
         <section class="history card" aria-labelledby="history">
             <h2 id="history">History of saved versions</h2>
-            {problem?.status === 400 ? <p class="none">The node that answers is of a version that does not tell it.</p> : <Failure problem={problem} />}
+            <Failure problem={problem} />
             {!fitsPath(id) && <p class="none">Browsers cannot ask for the history of a key with this name.</p>}
             <ol>
                 {versions.slice(0, last?.before === undefined || versions.length < 2 ? undefined : -1).map((version, i) => {

@@ -75,7 +75,7 @@ function Facts({ node }: { node: NodeStatus }) {
 function Graphs({ region, node }: { region: string; node: NodeStatus }) {
     const { value } = useLoaded(stop => get<Trend>(`api/regions/${region}/${node.node}`, stop), [region, node.node], 5);
 
-    // Older nodes keep nothing.
+    // A node that has just started has no samples.
     return value !== null && value.lag.length > 0 && (
         <section class="graphs card" aria-label="The last 15 minutes">
             {node.role !== 'hub' && <Chart title="Lag" values={value.lag} seconds={value.seconds} show={duration} />}
