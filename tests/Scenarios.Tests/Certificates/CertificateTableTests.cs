@@ -155,7 +155,7 @@ public sealed class CertificateTableTests(LimitedCluster limited) : IClassFixtur
             new CommitManyRequest(CommandBatch.Pack([command])) { OnBehalf = onBehalf }, Blank<ReaderReport>() with { Id = "one", Name = "shop", Application = "", Cursor = cursor },
             new OpenPullRequest(caller, region, "", default, default, default, Keyspaces: ["flags"]), new OpenSnapshotRequest(caller, region, default, ["flags"]),
             new RegionReport(caller, NodeId.Parse("elsewhere"), default, [Blank<RegionOverview>() with { Region = region }]), Array.Empty<RosterEntry>(),
-            new PeerRequest(caller, Hub.Node, default, default, null), new AdminCall("", "qs.IHub/Upgrade", "0", []),
+            new PeerRequest(caller, Hub.Node, default, default), new AdminCall("", "qs.IHub/Upgrade", "0", []),
         ];
         return type == typeof(CallerIdentity) && onBehalf is null && parameter.Member.DeclaringType == typeof(IAdminGrain) ? null
             : Array.Find(samples, sample => sample.GetType() == type) ?? (type.IsArray ? null : RuntimeHelpers.GetUninitializedObject(Nullable.GetUnderlyingType(type) ?? type));
