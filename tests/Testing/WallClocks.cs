@@ -25,7 +25,12 @@ public sealed class WallClocks(string directory) : IDisposable
             Set(name, TimeSpan.Zero);
         }
 
-        return ["env", $"LD_PRELOAD={s_library}", $"FAKETIME_TIMESTAMP_FILE={FileOf(name)}", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"];
+        // With the library's "monotonic fix", each timed wait of the runtime returns at once, and idle threads take all processors.
+        return
+        [
+            "env", $"LD_PRELOAD={s_library}", $"FAKETIME_TIMESTAMP_FILE={FileOf(name)}", "FAKETIME_CACHE_DURATION=1",
+            "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0",
+        ];
     }
 
     /// <summary>Sets the clock of a process to so much after the right time.</summary>

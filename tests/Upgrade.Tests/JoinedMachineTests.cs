@@ -24,7 +24,7 @@ public sealed class JoinedMachineTests
         using var clocks = new WallClocks(directory.Path);
 
         // The library's workaround for monotonic waits would make every command several times slower.
-        await using var machines = new Machines(network: 210) { Under = [.. clocks.Under("all"), "FAKETIME_FORCE_MONOTONIC_FIX=0"] };
+        await using var machines = new Machines(network: 210) { Under = [.. clocks.Under("all")] };
         var homes = Path.GetDirectoryName(machines.PathOf(Hub0))!;
         Unpack(name, homes);
         var recorded = DateTimeOffset.FromUnixTimeSeconds(long.Parse(Read(homes, "time"), CultureInfo.InvariantCulture));
