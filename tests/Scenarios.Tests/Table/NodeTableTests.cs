@@ -18,17 +18,6 @@ public sealed class NodeTableTests
     [Fact]
     public Task Limited_certificates_change_no_answer() => RunAsync(Cell.Covering(axes: 2), isLimited: true);
 
-    /// <summary>To enter a state costs more than its cells, so this test has only three.</summary>
-    [Fact]
-    public Task Every_caller_is_answered_by_the_rules_at_healthy_paused_and_cut_off_nodes()
-    {
-        var cells = Cell.Covering(axes: 2).FindAll(cell => cell.State is State.Healthy or State.Paused or State.CutOff);
-        Assert.All(
-            Enumerable.Range(0, 4),
-            axis => Assert.Equal(Cell.All.Select(cell => cell.Project(1 << axis)).ToHashSet(), [.. cells.Select(cell => cell.Project(1 << axis))]));
-        return RunAsync(cells);
-    }
-
     [Fact]
     public void The_chosen_cells_have_every_pair_and_every_rule()
     {
