@@ -8,8 +8,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 area_lines() { grep '^[a-z]' tests/areas.txt; }
 
 areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
-# The longest projects start first.
-projects=($(cd tests && printf '%s\n' {Scenarios,Cluster,Upgrade,Sequencing,Replication,Storage}.Tests Simulation *.Tests | awk '!seen[$1]++'))
+# The longest projects start first, and those that mostly wait run beside those that compute.
+projects=($(cd tests && printf '%s\n' {Scenarios,Upgrade,Dashboard,Cluster,Client}.Tests Simulation {Sequencing,Install,Cli}.Tests *.Tests | awk '!seen[$1]++'))
 # A project declares the tier of its tests. A trait overrides that (tests/Testing/Tier.cs).
 quick_projects=$(for name in "${projects[@]}"; do grep -qF '<TestTier>Quick<' "tests/$name/$name.csproj" && echo "$name"; done | paste -sd' ')
 export quick_projects
@@ -51,7 +51,7 @@ packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberatio
     protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf postgresql sqlite3)
 if [ "${1:-}" = --soak ]; then
     tier=soak
-    packages+=(redis-server buildah podman runc file jq unzip zip wine wine64
+    packages+=(buildah podman runc file jq unzip zip wine wine64
         libhoel1.4 libiddawc1.1 libconfig9 libcbor0.8 liboath0 systemd-container ansible-core)
     shift
     export QS_SOAK=1
@@ -132,11 +132,10 @@ install_packages() {
     echo "Could not install all of ${all[*]}." >&2
 }
 
-# For this run only. Debian 12 has neither Helm nor actionlint, and its kubectl lacks version 5 of Kustomize.
+# For this run only. Debian 12 has neither Helm nor actionlint.
 install_programs() {
     command -v micromamba >/dev/null || return 0
     local missing=()
-    [[ "$(kubectl version --client 2>/dev/null)" =~ Kustomize\ Version:\ v[5-9] ]] || missing+=(kubernetes-client==1.34.3)
     [[ "$(helm version --short 2>/dev/null)" == v4.* ]] || missing+=(kubernetes-helm==4.2.0)
     command -v actionlint >/dev/null || missing+=(actionlint==1.7.12)
     [ ${#missing[@]} -eq 0 ] && return
@@ -184,9 +183,13 @@ wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
 # A test builds the last release if it is missing, but the compiler would then slow down the tests beside it. A failure shows in those tests.
+folder=release
 if [ "$tier" = integration ]; then
-    tests/Upgrade.Tests/Released/build.sh
-    echo "The last release is ready at $SECONDS s."
+    tests/Upgrade.Tests/Released/build.sh &
+    tests/precompile.sh || { echo "0 passed, 1 failed, 0 skipped" && exit 1; }
+    folder=precompiled
+    wait
+    echo "The last release and the precompiled programs are ready at $SECONDS s."
 fi
 
 # The arguments of a project's runner that select the tier, the class or the area, one on each line.
@@ -208,8 +211,8 @@ filters_of() {
 
 # Runs one project and leaves "passed failed skipped" in a file of its name, and beside it a line "reason<tab>test" for each skipped test.
 run_project() {
-    local name=$1 explicit=off runner start=$SECONDS limit threads="" output code line options
-    runner="artifacts/bin/$name/release/$name"
+    local name=$1 explicit=off runner start=$SECONDS limit output code line options
+    runner="artifacts/bin/$name/$folder/$name"
     mapfile -t options < <(filters_of "$name")
     [[ $tier != soak && $tier != proof ]] || explicit=only
     [ "$tier" != proof ] || name=$name.proofs
@@ -221,8 +224,6 @@ run_project() {
     export QS_LOGS=$results/logs
     options+=(-noColor -explicit "$explicit" -result-xml "$results/results.xml")
 
-    # Proofs have deadlines, and get the machine for themselves.
-    [ "$tier" = proof ] && threads="-maxThreads 1"
     # The many nodes of the scenarios share one large heap. With the default sizes, a sixth of the time would go to collecting it.
     [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
     # These tests start many short-lived nodes. Optimizing a method after 0x400 calls instead of 30 saves up to a fifth of their CPU time.
@@ -233,12 +234,12 @@ run_project() {
     limit="timeout --foreground -s INT -k 60 3600 env --default-signal=INT"
     if [ "$tier" = soak ]; then
         # A project takes many minutes, so each test is shown when it ends, and a failure at once.
-        "$runner" "${options[@]}" -reporter verbose $threads 2>&1 | tee "$work/$name.log" |
+        "$runner" "${options[@]}" -reporter verbose 2>&1 | tee "$work/$name.log" |
             grep --line-buffered -E '\[FAIL\]$|\[FINISHED\] Time: ([1-9]|0\.)'
         code=${PIPESTATUS[0]}
         output=$(grep -vE '\[(STARTING|NOT RUN)\]$|\[FINISHED\] Time: ' "$work/$name.log")
     else
-        output=$($limit "$runner" "${options[@]}" $threads 2>&1)
+        output=$($limit "$runner" "${options[@]}" 2>&1)
         code=$?
     fi
     line=$(grep -oE "Total: [0-9]+, Errors: [0-9]+, Failed: [0-9]+, Skipped: [0-9]+, Not Run: [0-9]+" <<<"$output" | tail -n 1)
@@ -267,7 +268,7 @@ run_project() {
     printf '%-24s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
 }
 export -f run_project filters_of area_lines
-export area class tier work
+export area class tier work folder
 
 # run_projects LANES NAME...
 run_projects() {

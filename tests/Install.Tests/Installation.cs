@@ -11,7 +11,7 @@ namespace Quicksilver.Install.Tests;
 /// </summary>
 public sealed class Installation : IAsyncLifetime
 {
-    private static readonly string s_configuration = new DirectoryInfo(AppContext.BaseDirectory).Name == "release" ? "Release" : "Debug";
+    private static readonly string s_configuration = new DirectoryInfo(AppContext.BaseDirectory).Name == "debug" ? "Debug" : "Release";
 
     private readonly TempDirectory _folder = new();
     private readonly int _gateway = Ports.FreeRange(3);

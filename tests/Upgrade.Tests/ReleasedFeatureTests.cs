@@ -15,7 +15,6 @@ namespace Quicksilver.Upgrade.Tests;
 /// Method: a secured hub of one of today's build, as a process, because only a secured node checks rights. <c>Released/add.sh</c> wrote
 /// the data.
 /// </summary>
-[Collection(nameof(CompatibilityTests))]
 public sealed class ReleasedFeatureTests
 {
     private const string Hub = "hub-0";

@@ -13,7 +13,6 @@ namespace Quicksilver.Upgrade.Tests;
 /// Goal: the issuers and rollouts of a released build continue. Method: a secured hub of today's build, as a process, on the data that
 /// <c>Released/add.sh</c> wrote. The hub is the first ring, and the issuer is gone, so the node has only the keys that the release stored.
 /// </summary>
-[Collection(nameof(CompatibilityTests))]
 public sealed class ReleasedRolloutTests
 {
     private const string Hub = "hub-0";

@@ -19,7 +19,7 @@ public sealed class TutorialTests(Installation installation)
     [Fact]
     public async Task Tutorial_works_as_printed()
     {
-        var configuration = new DirectoryInfo(AppContext.BaseDirectory).Name == "release" ? "Release" : "Debug";
+        var configuration = new DirectoryInfo(AppContext.BaseDirectory).Name == "debug" ? "Debug" : "Release";
         var built = $"--no-build -c {configuration}";
         var manual = new Manual();
         manual.Differ("dotnet pack src/", $"dotnet pack {built} {Repository.PathOf("src")}/");
