@@ -50,12 +50,12 @@ public sealed class BackupAccessTests : IAsyncDisposable
         await _live.StartAsync("hub", Stop);
         var early = new BackupSecret(new CertificateBundle(null, ["backup"], [], Life).Update(Deleted.Files, _authority, Now)!);
         await Eventually.TrueAsync(() => _live["hub"].Store.Progress.FeatureLevel == FeatureLevels.Baseline, "the raised level", Stop);
-        await BackUpAsync(early);
 
         // The first plan is lost in a crash. The second one keeps the certificate, because no node has accepted its key yet.
         await RoundAsync(early);
         var between = (await RoundAsync(early)).Secret;
         Assert.True(between.HasCertificate);
+        await BackUpAsync(between);
         var (secret, _, warning) = await SettleAsync(between);
         Assert.Null(warning);
         Assert.Equal(["credentials", "credentials-path", "port"], secret.Files.Keys.Order(StringComparer.Ordinal));
