@@ -33,7 +33,7 @@ internal sealed record SecretFile(string Name, string Target, string Text)
             throw new ArgumentException($"--output is '{name}'; it must be an ordinary file. Without --output, the result is printed.");
         }
 
-        return new(name, target, File.Exists(target) ? TextFile.Read(target, isStrict: false).Trim() : "");
+        return new(name, target, File.Exists(target) ? TextFile.Parse(target, isStrict: false, text => text.Trim()) : "");
     }
 
     /// <summary>The public key of the credentials in the file; null if it is empty. Throws if it holds anything else.</summary>

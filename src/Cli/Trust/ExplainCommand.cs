@@ -27,7 +27,7 @@ internal sealed class ExplainCommand(string token, TokenClaims claims, AccessPol
             var path = parsed.GetRequiredValue(file);
             var token = path.StartsWith("eyJ", StringComparison.Ordinal) && !File.Exists(path)
                 ? throw new FormatException("Name a file with the token: others can read a command line.")
-                : TextFile.Read(path, isStrict: false).Trim();
+                : TextFile.Parse(path, isStrict: false, text => text.Trim());
             var claims = Jwt.ClaimsOf(token) ?? throw new FormatException(
                 $"'{path}' does not have a JSON Web Token of at most {RenewedToken.MaxLength} characters, and nothing else. "
                 + "Opaque tokens are not accepted: ask the issuer for an ID token, or for an access token for your own audience.");

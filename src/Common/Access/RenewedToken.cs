@@ -44,7 +44,7 @@ internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> so
     }
 
     public static RenewedToken OfFile(string path, TimeProvider time) =>
-        new(_ => new(TextFile.Read(path, isStrict: false)), time) { Period = TimeSpan.FromSeconds(2) };
+        new(_ => new(TextFile.Parse(path, isStrict: false, text => text)), time) { Period = TimeSpan.FromSeconds(2) };
 
     /// <summary>Throws <see cref="AuthenticationException"/> if the source fails, and no valid token is left.</summary>
     public async ValueTask<string> GetAsync(CancellationToken cancellation)
