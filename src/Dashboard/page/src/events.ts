@@ -1,21 +1,17 @@
 // Server-sent events. `EventSource` would say neither why it was refused nor that the line is dead.
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { ask, noAnswer, pause, Problem } from './api';
 
-export interface ServerEvent {
-    name: string;
-    data: string;
-    id: string | null;
-}
-
 /** The events of one answer. Throws `Problem` where it is refused, breaks off or is silent for too long. */
-export async function* events(path: string, stop: AbortSignal, silenceSeconds = 60): AsyncGenerator<ServerEvent> {
+export async function* events(path: string, stop: AbortSignal, silenceSeconds = 60): AsyncGenerator<EventSourceMessage> {
     const dead = new AbortController();
     let timer = setTimeout(() => dead.abort(), silenceSeconds * 1000);
     const ended = AbortSignal.any([stop, dead.signal]);
     try {
         const response = await ask(path, { signal: ended, headers: { Accept: 'text/event-stream' }, seconds: silenceSeconds });
         const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-        let text = '';
+        const parsed: EventSourceMessage[] = [];
+        const parser = createParser({ onEvent: event => parsed.push(event) });
         for (;;) {
             const { done, value } = await reader.read();
             if (done) {
@@ -24,14 +20,8 @@ export async function* events(path: string, stop: AbortSignal, silenceSeconds = 
 
             clearTimeout(timer);
             timer = setTimeout(() => dead.abort(), silenceSeconds * 1000);
-            const blocks = (text + value).replaceAll('\r\n', '\n').split('\n\n');
-            text = blocks.pop()!;
-            for (const block of blocks) {
-                const event = parse(block);
-                if (event !== null) {
-                    yield event;
-                }
-            }
+            parser.feed(value);
+            yield* parsed.splice(0);
         }
     } catch (error) {
         throw stop.aborted || error instanceof Problem ? error : noAnswer();
@@ -39,25 +29,6 @@ export async function* events(path: string, stop: AbortSignal, silenceSeconds = 
         clearTimeout(timer);
         dead.abort();
     }
-}
-
-/** Null for a comment. */
-function parse(block: string): ServerEvent | null {
-    const event: ServerEvent = { name: 'message', data: '', id: null };
-    const data: string[] = [];
-    for (const line of block.split('\n')) {
-        const [, name, value] = /^([^:]+):? ?(.*)$/s.exec(line) ?? [];
-        if (name === 'data') {
-            data.push(value!);
-        } else if (name === 'event') {
-            event.name = value!;
-        } else if (name === 'id') {
-            event.id = value!;
-        }
-    }
-
-    event.data = data.join('\n');
-    return data.length > 0 || event.name !== 'message' ? event : null;
 }
 
 /** Ends when the tab is looked at, or with `stop`. */
@@ -80,7 +51,7 @@ export const visible = (stop: AbortSignal) => new Promise<void>(resolve => {
  * @param fail Told of each problem.
  * @returns Stops it.
  */
-export function follow(path: () => string, hear: (event: ServerEvent) => void, fail: (problem: Problem) => void, silenceSeconds: number): () => void {
+export function follow(path: () => string, hear: (event: EventSourceMessage) => void, fail: (problem: Problem) => void, silenceSeconds: number): () => void {
     const owner = new AbortController();
     const run = async () => {
         for (let failures = 0; !owner.signal.aborted;) {

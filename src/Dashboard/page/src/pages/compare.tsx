@@ -32,7 +32,7 @@ export function ComparePage() {
         setFound([]);
         try {
             for await (const event of events('api/compare', mine.signal, 600)) {
-                if (event.name === 'end') {
+                if (event.event === 'end') {
                     setState('done');
                     return;
                 }

@@ -27,7 +27,7 @@ async function runSurvey(id: KeyId, subject: Pick<Survey, 'keyspace' | 'revision
     for (let seconds = 0.5; !stop.aborted; seconds = Math.min(maxPauseSeconds, 2 * seconds)) {
         for await (const event of events(`api/everywhere/${subject.keyspace}/${id}`, stop)) {
             stop.throwIfAborted();
-            if (event.name === 'end') {
+            if (event.event === 'end') {
                 isComplete = true;
             } else {
                 const answer = JSON.parse(event.data) as Answer;
