@@ -83,32 +83,10 @@ internal sealed class HubProbe(ObservedMachine machine, X509Certificate2Collecti
         return reply.Status switch
         {
             _ when answer.Peer is not { IsOfHub: true } => answer,
-            HttpStatusCode.NotFound => answer with { Standing = await AskVersion06Async(endpoint) },
             HttpStatusCode.ServiceUnavailable when isOwn =>
                 answer with { Readiness = Encoding.UTF8.GetString((await SendAsync(endpoint, Health.ReadyPath, own)).Body).Trim() },
             _ => answer with { Standing = reply.Read<HubStanding>() },
         };
-    }
-
-    /// <summary>That version describes the hub only in a row and with a renewal, whose certificate is dropped here.</summary>
-    private async Task<HubStanding?> AskVersion06Async(string endpoint)
-    {
-        var hub = machine.Name.IsOfHub ? await ReadRowAsync(endpoint) : (await TryRenewAsync(endpoint))?.Hub;
-        return hub is null ? null : new(hub);
-    }
-
-    /// <summary>Reads as qs does on this machine, because the API is not for the certificates of nodes.</summary>
-    private async Task<KnownHub?> ReadRowAsync(string endpoint)
-    {
-        try
-        {
-            var admin = PeerCertificate.Load(CertificateFiles.Of(machine.Administrator.Certificate), time.GetUtcNow());
-            return (await SendAsync(endpoint, $"/v1/{AccessRows.Keyspace}/{JoinRows.Hub}", [admin.Own, .. admin.Between])).Read<KnownHub>();
-        }
-        catch (CertificateException)
-        {
-            return null;
-        }
     }
 
     private async Task<Reply> SendAsync(string endpoint, string path, X509Certificate2Collection? identity)

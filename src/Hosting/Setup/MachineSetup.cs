@@ -65,7 +65,7 @@ internal static class MachineSetup
             ServiceSetup.PrepareCertificates(layout);
         }
 
-        var machine = ObservedMachine.Read(layout, layout.AdministratorOf(login));
+        var machine = ObservedMachine.Read(layout);
         if (layout.IsService)
         {
             SystemdService.Check(isNew: machine is null, installed);

@@ -9,15 +9,14 @@ namespace Quicksilver.Hosting;
 /// <param name="Hub">Null if the file is missing or corrupted.</param>
 /// <param name="HasKey">True if the certificate is for <see cref="MachineLayout.NewestKey"/>.</param>
 internal sealed record ObservedMachine(
-    PeerName Name, X509Certificate2Collection Chain, X509Certificate2Collection Authorities, KnownHub? Hub, bool HasKey,
-    AdminContext Administrator)
+    PeerName Name, X509Certificate2Collection Chain, X509Certificate2Collection Authorities, KnownHub? Hub, bool HasKey)
 {
     public X509Certificate2 Certificate => Chain[0];
 
     public IReadOnlyList<KnownMember> Members => Hub?.Members ?? [];
 
     /// <summary>Null for a machine without a certificate.</summary>
-    public static ObservedMachine? Read(MachineLayout layout, AdminContext administrator)
+    public static ObservedMachine? Read(MachineLayout layout)
     {
         var files = layout.Files;
         if (!File.Exists(files.Certificate) || PeerCertificate.ReadAll(files.Certificate) is not [var own, ..] chain
@@ -29,7 +28,7 @@ internal sealed record ObservedMachine(
         using var key = File.Exists(layout.NewestKey) ? PeerCertificate.ReadPrivateKey(layout.NewestKey) : null;
         return new(
             name, chain, File.Exists(files.Authorities) ? PeerCertificate.ReadAll(files.Authorities) : [], layout.FindHub(),
-            key is not null && CertificateSigning.IsOf(own, key), administrator);
+            key is not null && CertificateSigning.IsOf(own, key));
     }
 
     /// <summary>A sentence that says why the node cannot use its certificate; null if it can.</summary>

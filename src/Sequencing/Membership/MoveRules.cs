@@ -31,7 +31,7 @@ internal static class MoveRules
                         $"'{member.Node}' runs twice, at {one.Gateway} and at {other.Gateway}. Stop the old process, and delete its data "
                         + "directory. To make a second cluster, use 'qs restore --copy'.");
                 case [{ Configured: null }]:
-                    return Refuse($"'{member.Node}' runs a version before 0.5, which cannot follow a move. Upgrade it first.");
+                    return Refuse($"'{member.Node}' reports no valid address of its own. Check its Hub:Members, and restart it.");
                 case [{ Configured: { } to }] when to != addresses.Of(member):
                     moves.Add((member, to));
                     break;

@@ -16,21 +16,21 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
 {
     private const int MaxTextBytes = 300;
 
-    /// <summary>The member's own wall clock when it answered; none from older builds.</summary>
+    /// <summary>The member's own wall clock when it answered.</summary>
     public LogTime WallClock { get; init; }
 
-    /// <summary>As <see cref="HubLogClock.SkewedUntil"/>; none from older builds.</summary>
+    /// <summary>As <see cref="HubLogClock.SkewedUntil"/>.</summary>
     public LogTime SkewedUntil { get; init; }
 
     /// <summary>Histories of restores that an operator has declared mistakes.</summary>
     public IReadOnlyList<HistoryId> Dismissed { get; init; } = [];
 
-    /// <summary>The member's own entry in its <c>Hub:Members</c>; null from builds before 0.5.</summary>
+    /// <summary>The member's own entry in its <c>Hub:Members</c>; null if the card has no valid one.</summary>
     public HubMember? Configured { get; init; }
 
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
-    /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member of an older build closes the connection without an error.</summary>
+    /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member that still forms the hub closes the connection without an error.</summary>
     public static ReadOnlySpan<byte> Question => "QSFORM1\n\u0002"u8;
 
     /// <summary>The card of this member; null if it has no gateway.</summary>
@@ -53,24 +53,17 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         body.WriteBytes(Encoding.ASCII.GetBytes(Gateway));
         body.WriteVarint(WallClock.Value);
         body.WriteVarint(SkewedUntil.Value);
-        if (Dismissed.Count > 0 || Configured is not null)
+        body.WriteVarint(Dismissed.Count);
+        foreach (var history in Dismissed)
         {
-            body.WriteVarint(Dismissed.Count);
-            foreach (var history in Dismissed)
-            {
-                history.Write(body.Reserve(HistoryId.SizeBytes));
-            }
+            history.Write(body.Reserve(HistoryId.SizeBytes));
         }
 
-        if (Configured is not null)
-        {
-            body.WriteBytes(Encoding.ASCII.GetBytes(Configured.EndpointText));
-        }
-
+        body.WriteBytes(Encoding.ASCII.GetBytes(Configured?.EndpointText ?? ""));
         return [.. Magic, (byte)(body.Length >> 8), (byte)body.Length, .. body.WrittenSpan];
     }
 
-    /// <summary>The card of a member; null if it does not answer, takes no part in Raft yet, or runs an older build.</summary>
+    /// <summary>The card of a member; null if it does not answer, or takes no part in Raft yet.</summary>
     /// <param name="limit">Ends the wait for an answer.</param>
     public static async Task<MemberCard?> AskAsync(HubMember member, PeerTransport? transport, CancellationToken limit)
     {
@@ -110,14 +103,14 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         var history = HistoryId.Read(reader.Take(HistoryId.SizeBytes));
         var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the name"));
         var gateway = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the gateway"));
-        var (wall, skewedUntil) = reader.Remaining > 0 ? (ReadTime(ref reader), ReadTime(ref reader)) : default;
+        var (wall, skewedUntil) = (ReadTime(ref reader), ReadTime(ref reader));
         var dismissed = new List<HistoryId>();
-        for (var left = reader.Remaining == 0 ? 0 : reader.ReadCount(ushort.MaxValue, "the number of dismissed restores"); left > 0; left--)
+        for (var left = reader.ReadCount(ushort.MaxValue, "the number of dismissed restores"); left > 0; left--)
         {
             dismissed.Add(HistoryId.Read(reader.Take(HistoryId.SizeBytes)));
         }
 
-        var endpoint = reader.Remaining == 0 ? null : Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the endpoint"));
+        var endpoint = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the endpoint"));
         return !NodeId.TryParse(name, out var node) ? null : new(node, cluster, history, gateway)
         {
             WallClock = wall, SkewedUntil = skewedUntil, Dismissed = [.. dismissed],
