@@ -33,7 +33,7 @@ internal static class FeatureLevels
     /// <summary>A principal may have the right to evaluate flags.</summary>
     public const int EvaluateRight = 4;
 
-    /// <summary>Replaced values are kept for undo. Older builds would truncate the log without updating them.</summary>
+    /// <summary>Replaced values are kept for undo.</summary>
     public const int KeptRows = 4;
 
     /// <summary>The records that a hub keeps for conditions are limited by time. Below this level they are a fixed number.</summary>

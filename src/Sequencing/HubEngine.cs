@@ -199,7 +199,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         }
     }
 
-    /// <summary>A new hub has nothing that a member of an earlier build would have to read: it begins with all that its members can do.</summary>
+    /// <summary>A new hub begins with the highest feature level that all its members support.</summary>
     private ReadOnlyMemory<byte>[] FirstCommands(int firstLevel)
     {
         var form = new ByteWriter();

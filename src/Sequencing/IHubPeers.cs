@@ -53,7 +53,7 @@ public sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, Clus
     /// <summary>The Raft entry of which the leader has the state.</summary>
     internal LogIndex Applied { get; init; }
 
-    /// <summary>An entry of the leader's term that is committed, not before the last membership change. Null from version 0.1.</summary>
+    /// <summary>An entry of the leader's term that is committed, not before the last membership change. Null if the leader cannot name one.</summary>
     internal RaftFloor? Committed { get; init; }
 
     internal HubMember? ApprovalOf(NodeId node) => InvitedAt is { } endpoint ? new(node, endpoint) { Host = InvitedHost } : null;

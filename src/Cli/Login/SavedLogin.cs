@@ -16,7 +16,7 @@ internal sealed record SavedLogin(KnownCluster Cluster, LoginIssuer Issuer, Logi
 
 /// <param name="Authorities">Of its server, as DER in base64; empty for those of the system.</param>
 /// <param name="Settings">Null if there are none.</param>
-/// <param name="Audiences">All that nodes accept; null from a node before version 0.5.</param>
+/// <param name="Audiences">All that nodes accept; null in a file of version 0.4.</param>
 internal sealed record LoginIssuer(
     string Name, string Url, string ClientId, string[] Authorities, LoginSettings? Settings = null, string[]? Audiences = null);
 

@@ -14,7 +14,7 @@ internal static class InvitationSeal
     /// <summary>False for a token that <c>qs</c> of version 0.6 has made.</summary>
     public static bool IsRequiredBy(string secret) => secret.StartsWith(SecretPrefix, StringComparison.Ordinal);
 
-    /// <summary>It has the form of an invitation's key, so that members of version 0.6 accept it.</summary>
+    /// <summary>It has the form of an invitation's key, which apply accepts.</summary>
     /// <param name="token">The ID of the token.</param>
     public static string RowOf(string token) => JoinRows.InvitationPrefix + JoinToken.IdOf($"seal of {token}");
 

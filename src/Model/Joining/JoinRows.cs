@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// The rows of <see cref="AccessRows.Keyspace"/> by which machines join, from feature level 8 on. Their values are JSON. Neither key nor
+/// The rows of <see cref="AccessRows.Keyspace"/> by which machines join. Their values are JSON. Neither key nor
 /// value is that of a policy. See docs/internals/design/joining.md.
 /// </summary>
 internal static class JoinRows

@@ -10,7 +10,7 @@ internal sealed record JoinRequest(IReadOnlyList<string> Names, IReadOnlyList<st
     /// <summary>For one node.</summary>
     public OwnKey? Key { get; init; }
 
-    /// <summary>The start of the certificates that are renewed, which the new ones keep. A hub of version 0.6 ignores it.</summary>
+    /// <summary>The start of the certificates that are renewed, which the new ones keep.</summary>
     public DateTimeOffset? ValidFrom { get; init; }
 
     /// <summary>The region whose nodes a principal may get certificates for; null for the principal of an application.</summary>

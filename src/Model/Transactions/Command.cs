@@ -21,7 +21,7 @@ public enum CommandKind : byte
     Expire = 7,
 
     /// <summary>
-    /// A command of a client, with the principal who wants it: apply judges whether he may. From feature level 2 on. Made by the node that knows who
+    /// A command of a client, with the principal who wants it: apply judges whether he may. Made by the node that knows who
     /// asked, never by a client.
     /// </summary>
     OnBehalf = 8,
@@ -36,22 +36,20 @@ public enum CommandOptions : byte
     /// <summary>Take no revision where every mutation would leave its key as it is.</summary>
     SkipUnchanged = 1,
 
-    /// <summary>The writer means what the guards of the keyspace refuse. From feature level 3 on.</summary>
+    /// <summary>The writer means what the guards of the keyspace refuse.</summary>
     OverrideGuard = 2,
 
     /// <summary>
-    /// The transaction has a part of a large value, or refers to one. Set where it is so, and only there, so that nobody has to look for them. From
-    /// feature level 3 on.
+    /// The transaction has a part of a large value, or refers to one. Set where it is so, and only there, so that nobody has to look for them.
     /// </summary>
     LargeValues = 4,
 
     /// <summary>
     /// A step of a staged rollout. Its conditions are on rows of <c>quicksilver.rollouts</c>, and no guard refuses it. Never from a client.
-    /// From feature level 5 on.
     /// </summary>
     RolloutStep = 8,
 
-    /// <summary>A put without a time to live leaves the expiry of its key as it is. From feature level 8 on.</summary>
+    /// <summary>A put without a time to live leaves the expiry of its key as it is.</summary>
     KeepExpiry = 16,
 }
 

@@ -137,7 +137,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <summary>Why these mutations must not be made, or null: what cannot be read would take somebody's rights without a word.</summary>
     /// <param name="checksPrincipals">Whether a role must not become too large for a principal who has it. His last rights would not count.</param>
     /// <param name="takesRevocations">Whether <see cref="RevocationRows"/> may be put.</param>
-    /// <param name="takesEvaluate">Whether all members know <see cref="AccessRight.Evaluate"/>. Earlier builds reject a row with it.</param>
+    /// <param name="takesEvaluate">Whether the feature level has <see cref="AccessRight.Evaluate"/>. If not, a row with it is rejected.</param>
     /// <param name="takesTrust">Whether the rows of a <see cref="TrustPolicy"/> may be put.</param>
     /// <param name="takesSignOuts">Whether <see cref="SignOutRows"/> may be put.</param>
     /// <param name="takesLogins">Whether <see cref="LoginSettings"/> may be put.</param>
@@ -388,7 +388,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     private IEnumerable<AccessGrant> Counted(AccessRule rule) => GrantsOf(rule).Where(IsCounted);
 
-    /// <summary>Members of earlier versions do not count a right that is stored as a role, and all members must decide alike.</summary>
+    /// <summary>A right that is stored as a role does not count. Old entries must replay with the same result.</summary>
     private static bool IsCounted(AccessGrant grant) => grant.Role is null;
 
     /// <summary>Its own, and those of its roles.</summary>

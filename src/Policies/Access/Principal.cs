@@ -13,7 +13,7 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
 
     private IReadOnlyList<AccessGrant> Grants => grants;
 
-    /// <summary>Reads have no level. Apply must decide as members of earlier versions do, until the level is raised.</summary>
+    /// <summary>Reads have no level. Apply decides by the rules of the level that the hub has.</summary>
     private bool KnowsAdministration => _level is 0 or >= FeatureLevels.AdminRights;
 
     /// <summary>All that any of them may do.</summary>

@@ -6,7 +6,7 @@ namespace Quicksilver.Policies;
 
 /// <summary>
 /// A JSON schema as feature level 3 understands it: a part of draft 2020-12. <see cref="SchemaReader"/> refuses other keywords. Never change what it
-/// accepts, permits or counts as work: members of earlier builds do the same. Later levels have <see cref="FullSchema"/>.
+/// accepts, permits or counts as work: stored guards and old entries rely on it. Later levels have <see cref="FullSchema"/>.
 /// </summary>
 internal sealed class JsonSchema : IValueSchema
 {

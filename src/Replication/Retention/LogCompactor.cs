@@ -122,7 +122,7 @@ public sealed partial class LogCompactor(
 
     private sealed class Log(View view, ConditionWindow window, bool isHub, LogTime now) : IRetainedLog
     {
-        /// <summary>Members of earlier builds may be in the hub, whose conditions read further back.</summary>
+        /// <summary>Below that level, conditions read further back.</summary>
         public bool IsUnbounded => isHub && view.Progress.FeatureLevel < FeatureLevels.TimedConditionWindow;
 
         /// <summary>A replica evaluates no conditions.</summary>

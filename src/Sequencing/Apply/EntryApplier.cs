@@ -315,7 +315,7 @@ public sealed class EntryApplier
 
         if (_batch.FeatureLevel < FeatureLevels.Guards && (command.Options & CommandOptions.OverrideGuard) != 0)
         {
-            // Nothing that earlier builds can read.
+            // The option does not exist at this level.
             return CommitOutcome.Denied(NeedsGuardsLevel);
         }
 

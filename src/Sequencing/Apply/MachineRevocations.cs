@@ -6,7 +6,7 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>
 /// Revokes the machines that credentials have admitted, in the transaction that removes or revokes those credentials. Apply does that,
-/// because <c>qs</c> of version 0.5 knows only the key of the credentials. The change log gets ordinary mutations.
+/// so a writer needs to know only the key of the credentials. The change log gets ordinary mutations.
 /// </summary>
 internal static class MachineRevocations
 {

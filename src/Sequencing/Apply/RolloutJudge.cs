@@ -88,7 +88,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
                 return CommitOutcome.Denied($"Keyspace '{name}' does not exist. Create it first.");
             }
 
-            // The abort of qs 0.3 would replace the order that waits. The hub takes that one soon, and the sender tries again.
+            // An order without a condition would replace the order that waits. The hub takes that one soon, and the sender tries again.
             if (mutation.IsPut && command.ConditionCount == 0
                 && batch.FeatureLevel >= FeatureLevels.RolloutLists && Current.HasOrder(name))
             {

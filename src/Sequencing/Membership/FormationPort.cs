@@ -109,13 +109,13 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
                             formation.OnAsked(asker);
                             await stream.WriteAsync(Message(), bound.Token).ConfigureAwait(false);
 
-                            // Not before: this member goes on to Raft when it knows all, and the asker would take it for one of an older hub.
+                            // Not before: this member goes on to Raft when it knows all, and the asker would take it for one of an existing hub.
                             formation.OnEmpty(asker);
                         }
                     }
                     catch (OperationCanceledException)
                     {
-                        // An end in order is what a member of an older hub answers. One that had no time for an answer resets, and is asked again.
+                        // An end in order is what a member of an existing hub answers. One that had no time for an answer resets, and is asked again.
                         client.Client.LingerState = new(true, 0);
                         client.Client.Dispose();
                         throw;
@@ -208,7 +208,7 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
             return OperationStatus.InvalidData;
         }
 
-        // The first builds say no more.
+        // The fields after the name may be missing.
         var rest = received[end..];
         member = rest.Length > RunBytes ? new(node, rest[0], BinaryPrimitives.ReadUInt128LittleEndian(rest[1..])) : new(node, EntryApplier.FirstFeatureLevel, default);
         if (rest.Length > RunBytes + sizeof(ulong))

@@ -16,7 +16,7 @@ internal sealed class MemberCopier(NodeStore store, MemberFiles files, RaftNodeO
 
     private void RaiseCommitted(RaftFloor entry)
     {
-        // The first release does not say the term.
+        // The term is missing if the upstream no longer has the entry in its Raft log.
         if (entry.Term != default && (files.Committed is not { } known || known.Index < entry.Index))
         {
             files.SetCommitted(entry);

@@ -30,7 +30,7 @@ internal sealed class RaftLeader(HubCluster cluster, DotNextLog log, RaftNetwork
         var before = cluster.Latest;
         if (!before.Members.ToHashSet().SetEquals(next.Members))
         {
-            // Members of version 0.1 use the membership that they have applied. One that has this entry knows that the previous change is committed.
+            // A member that has this entry knows that the previous change is committed.
             await cluster.ReplicateAsync(new EmptyLogEntry { Term = term.Value }, end.Token).ConfigureAwait(false);
         }
 

@@ -51,7 +51,7 @@ internal static class OptionPage
                     new[] { $"`{one.Value}`", new QuicksilverException(one.Value, "").IsTransient ? "yes" : "no", one.Summary }))
             .Add("## Reasons")
             .Add("Some errors have reasons that are more exact than their code. HTTP lists them in the field `reasons`, and gRPC in the "
-                + "trailer `quicksilver-reasons`. Ignore a reason that you do not know. Nodes before version 0.7 send none.")
+                + "trailer `quicksilver-reasons`. Ignore a reason that you do not know.")
             .Table(
                 ["reason", "meaning"],
                 Enum.GetNames<ErrorReasons>().Skip(1).Select(name => new[] { $"`{name}`", Page.Summary(typeof(ErrorReasons).GetField(name)!) }));

@@ -72,7 +72,7 @@ public sealed class RenewalClockTests(RenewalClockTests.Hub hub) : IClassFixture
             Assert.Equal(renewed.Own.Thumbprint, PeerCertificate.Load(files, Now).Own.Thumbprint);
         }
 
-        // A node of version 0.6 counts the age of its certificate from the start.
+        // A repeated setup does not ask to keep the start.
         using var old = new PeerTransport(files, TimeProvider.System, _ => { });
         using var http = HubHttp.Open(old.ForClient(_ => null));
         using var answer = await http.PostAsync(new Uri($"https://{hub.Address}:8080{AdmissionRequest.RenewalPath}"), null, Stop);

@@ -336,7 +336,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
 
             if (_network.Greet(other) is not { } answer)
             {
-                _network.OnRefused(from, "it is not of this hub, which was restored from a backup. If it is a member of before and runs version 0.1, stop it and empty its data directory");
+                _network.OnRefused(from, "it is not of this hub, which was restored from a backup. If it is a member of the old hub, stop it and empty its data directory");
                 return false;
             }
 
