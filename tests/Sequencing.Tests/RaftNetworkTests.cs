@@ -153,7 +153,7 @@ public sealed class RaftNetworkTests : IAsyncDisposable
         {
             using var client = new TcpClient();
             await client.ConnectAsync(_endpoint, Stop);
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes("QSFORM1\n\u0001\u0005hub-2"), Stop);
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes("QSFORM1\n\u0001\u0005hub-2\u0009" + new string('r', 24)), Stop);
             await using var answering = (await _listener.AcceptAsync(Stop))!;
             Assert.True((await answering.Transport.Input.ReadAsync(Stop)).IsCompleted);
             await answering.DisposeAsync();

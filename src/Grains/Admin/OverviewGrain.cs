@@ -15,7 +15,7 @@ namespace Quicksilver.Grains;
 /// </summary>
 [PreferLocalPlacement, Reentrant, GrainType(IOverviewGrain.Type)]
 public sealed class OverviewGrain(
-    NodeContext node, INodeMonitor monitor, IReports reports, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
+    NodeContext node, INodeMonitor monitor, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
     : Grain, IOverviewGrain, IDisposable
 {
     /// <summary>How long another node may take to send a report.</summary>

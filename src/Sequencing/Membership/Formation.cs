@@ -6,8 +6,8 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>"I am this member, and have no data": question and answer alike.</summary>
 /// <param name="Level">The highest feature level that it can apply.</param>
-/// <param name="Run">Random, and another one after each start; 0 if the message lacks it.</param>
-/// <param name="ListHash">Of its configured members; 0 if the message lacks it.</param>
+/// <param name="Run">Random, and another one after each start; 0 matches every list.</param>
+/// <param name="ListHash">Of its configured members; 0 matches every list.</param>
 internal readonly record struct EmptyMember(NodeId Node, int Level, UInt128 Run, ulong ListHash = 0);
 
 /// <summary>

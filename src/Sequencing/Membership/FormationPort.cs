@@ -180,7 +180,7 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
     }
 
     /// <summary>Whether the first bytes of a connection are what a member without data asks.</summary>
-    /// <param name="asker">Null where its name has not arrived yet.</param>
+    /// <param name="asker">Null until the whole question has arrived.</param>
     public static bool IsQuestion(ReadOnlySpan<byte> first, out NodeId? asker)
     {
         var status = TryParse(first, out var member);
@@ -208,14 +208,15 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
             return OperationStatus.InvalidData;
         }
 
-        // The fields after the name may be missing.
         var rest = received[end..];
-        member = rest.Length > RunBytes ? new(node, rest[0], BinaryPrimitives.ReadUInt128LittleEndian(rest[1..])) : new(node, EntryApplier.FirstFeatureLevel, default);
-        if (rest.Length > RunBytes + sizeof(ulong))
+        if (rest.Length < 1 + RunBytes + sizeof(ulong))
         {
-            member = member.Value with { ListHash = BinaryPrimitives.ReadUInt64LittleEndian(rest[(1 + RunBytes)..]) };
+            return OperationStatus.NeedMoreData;
         }
 
+        member = new(
+            node, rest[0], BinaryPrimitives.ReadUInt128LittleEndian(rest[1..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(rest[(1 + RunBytes)..]));
         return OperationStatus.Done;
     }
 
