@@ -12,9 +12,6 @@ updates:
         exclude-patterns: ["DotNext*"]
         update-types: [minor, patch]
     ignore:
-      # Orleans' provider is built for version 2.
-      - dependency-name: StackExchange.Redis
-        update-types: ["version-update:semver-major"]
       # Version 9 and later have a fee.
       - dependency-name: JsonSchema.Net
         update-types: ["version-update:semver-major"]

@@ -13,7 +13,6 @@ on:
       - compose.yaml
       - global.json
       - infra/archive/**
-      - infra/compose/**
       - infra/image/**
       - infra/notices/**
       - infra/runtime/**
