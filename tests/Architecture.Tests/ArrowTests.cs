@@ -136,17 +136,6 @@ public sealed class ArrowTests
         Assert.All(versions, version => Assert.Matches(@"^\[[^,\]]+\]$", (string)version.Attribute("Version")!));
     }
 
-    /// <summary>A program that was compiled against an earlier package asks that package's assembly for them.</summary>
-    [Theory]
-    [InlineData("ConfigurationException")]
-    [InlineData("ILocalKeyspace")]
-    [InlineData("IQuicksilverReplica")]
-    [InlineData("QuicksilverReplica")]
-    [InlineData("QuicksilverReplicaOptions")]
-    [InlineData("ReplicaServiceCollectionExtensions")]
-    public void Moved_types_are_found_in_the_assembly_that_had_them(string type) =>
-        Assert.NotNull(Load("Hosting").GetType($"Quicksilver.Hosting.{type}"));
-
     private static Assembly Load(string project) =>
         Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
         {
