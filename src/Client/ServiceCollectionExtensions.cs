@@ -10,8 +10,9 @@ namespace Quicksilver.Client;
 public static class ServiceCollectionExtensions
 {
     /// <summary>
-    /// As <see cref="QuicksilverClientHostExtensions.AddQuicksilverClient"/>, with the <see cref="IConfiguration"/> among the services, if
-    /// there is one. A further call configures the same client. If that call names other addresses, the host does not start.
+    /// As <see cref="QuicksilverClientHostExtensions.AddQuicksilverClient"/>, but it reads only the connection string, from the
+    /// <see cref="IConfiguration"/> among the services. A further call configures the same client. If that call names other addresses
+    /// or another identity, the host does not start.
     /// </summary>
     /// <param name="configure">Runs when the host starts, or when the client is first resolved. Invalid options throw then.</param>
     public static IServiceCollection AddQuicksilverClient(this IServiceCollection services, Action<QuicksilverClientOptions>? configure = null)

@@ -48,7 +48,7 @@ public sealed class RegistrationTests
     public async Task A_mistake_stops_the_start(string settings, string cause)
     {
         Action<HostApplicationBuilder>[] overloads = [one => one.AddQuicksilverClient(), one => one.Services.AddQuicksilverClient()];
-        foreach (var add in overloads)
+        foreach (var add in overloads.Take(settings.Contains("Quicksilver:Client:", StringComparison.Ordinal) ? 1 : 2))
         {
             var builder = NewBuilder(settings.Split(' '));
             add(builder);
@@ -103,6 +103,36 @@ public sealed class RegistrationTests
         var failure = await Record.ExceptionAsync(() => host.StartAsync(TestContext.Current.CancellationToken));
 
         Assert.Equal(starts ? null : true, failure?.Message.Contains("AddKeyedQuicksilverClient", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_call_without_the_configuration_does_not_add_the_gateways_of_its_section()
+    {
+        var builder = NewBuilder("Quicksilver:Client:Gateways:0=127.0.0.1:2", "Quicksilver:Client:Own=1");
+        QuicksilverClientOptions? used = null;
+        builder.Services.AddQuicksilverClient(options => (used = options).Gateways.Add("127.0.0.1:1"));
+        using var host = builder.Build();
+
+        host.Services.GetRequiredService<IQuicksilverClient>();
+
+        Assert.Equal(["127.0.0.1:1"], used!.Gateways);
+    }
+
+    [Theory]
+    [InlineData(nameof(QuicksilverClientOptions.Certificate))]
+    [InlineData(nameof(QuicksilverClientOptions.Credentials))]
+    [InlineData(nameof(QuicksilverClientOptions.TokenFile))]
+    [InlineData(nameof(QuicksilverClientOptions.Principal))]
+    public async Task A_second_registration_with_another_identity_stops_the_start(string option)
+    {
+        var (builder, second) = (NewBuilder(None), typeof(QuicksilverClientOptions).GetProperty(option)!);
+        builder.Services.AddQuicksilverClient(options => options.Credentials = "first.key")
+            .AddQuicksilverClient(options => second.SetValue(options, "second"));
+        using var host = builder.Build();
+
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync(TestContext.Current.CancellationToken));
+
+        Assert.Contains("different identities", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -18,14 +18,14 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
 {
     private readonly List<Action<QuicksilverClientOptions>> _steps = [];
 
-    /// <summary>Of further calls without the configuration. They may repeat the client's addresses, and must not name others.</summary>
+    /// <summary>Of further calls without the configuration. They may repeat the client's addresses and identity, but not change them.</summary>
     private readonly List<Action<QuicksilverClientOptions>> _repeats = [];
 
     /// <summary>The options of each container, by one of its singletons. A keyed service would not work in every container.</summary>
     private readonly ConditionalWeakTable<ReportingHost, QuicksilverClientOptions> _options = [];
     private ServiceDescriptor? _descriptor;
 
-    /// <summary>Null if no call has passed one. The configuration among the services counts then.</summary>
+    /// <summary>Null if no call has passed one. Only the connection string is read then, from the services.</summary>
     private IConfiguration? _configuration;
 
     /// <summary>False if the application has replaced the client, as its tests may.</summary>
@@ -113,7 +113,11 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         };
         var settings = ClientSettings.WithoutKeyspaces(_configuration ?? provider.GetService<IConfiguration>());
         var connection = settings.GetConnectionString(key ?? ConnectionSettings.Name) is { Length: > 0 } text ? text : null;
-        ClientSettings.Bind(settings.GetSection(key is null ? "Quicksilver:Client" : $"Quicksilver:Clients:{key}"), options);
+        if (_configuration is not null)
+        {
+            ClientSettings.Bind(settings.GetSection(key is null ? "Quicksilver:Client" : $"Quicksilver:Clients:{key}"), options);
+        }
+
         var configured = options.ConnectionString = connection ?? options.ConnectionString;
         var hadGateways = options.Gateways.Count > 0;
         _steps.ForEach(step => step(options));
@@ -135,9 +139,17 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
     private static void Repeat(Action<QuicksilverClientOptions> step, QuicksilverClientOptions options)
     {
         var (connection, gateways, first) = (options.ConnectionString, options.Gateways.ToList(), AddressesOf(options));
+        var identity = IdentityOf(options);
         options.ConnectionString = null;
         options.Gateways.Clear();
         step(options);
+        if (identity != default && IdentityOf(options) != identity)
+        {
+            throw new InvalidOperationException(
+                "AddQuicksilverClient was called twice, with different identities. Remove one of them. "
+                + "For a second identity, call AddKeyedQuicksilverClient.");
+        }
+
         if (options is not { ConnectionString: null, Gateways: [] } && AddressesOf(options) is var later && later != first)
         {
             throw new InvalidOperationException(
@@ -149,6 +161,9 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         options.Gateways.Clear();
         gateways.ForEach(options.Gateways.Add);
     }
+
+    private static (string?, string?, string?, string?, Delegate?) IdentityOf(QuicksilverClientOptions options) =>
+        (options.Certificate, options.Credentials, options.TokenFile, options.Principal, options.TokenCallback);
 
     private static string AddressesOf(QuicksilverClientOptions options) => ClientAddresses.Resolve(options) is { HasNoCluster: false } resolved
         ? string.Join(',', resolved.ToLinkOptions().Gateways.Select(address => address.ToLowerInvariant()).Distinct().Order(StringComparer.Ordinal))

@@ -95,7 +95,7 @@ internal sealed class CommitRetryPolicy(
 
     private QuicksilverException NotDone(string why, TimeSpan? retryAfter) => new(
         retryAfter is null ? QuicksilverErrorCode.Unavailable : QuicksilverErrorCode.Overloaded,
-        $"The write did not succeed within {(limit ?? options.Deadline).TotalSeconds:0.###} s: {why}. Nothing was changed; retry{(retryAfter is null ? "" : " later, with fewer writes at a time")}.",
+        $"The write did not succeed within {(limit ?? options.Deadline).TotalSeconds:0.###} s: {why.TrimEnd('.')}. Nothing was changed; retry{(retryAfter is null ? "" : " later, with fewer writes at a time")}.",
         WriteOutcome.NotCommitted)
     {
         OperationId = operationId, RetryAfter = retryAfter,
