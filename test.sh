@@ -278,14 +278,16 @@ run_projects() {
 if [ "$tier" = soak ]; then
     # Long tests measure, and have the machine for themselves.
     run_projects 1 "${projects[@]}"
-else
+elif [ "$tier" != integration ]; then
     run_projects 2 "${projects[@]}"
-fi
-
-if [ "$tier" = integration ]; then
+else
+    run_projects 2 $(printf '%s\n' "${projects[@]}" | grep -vx Simulation)
+    # The simulations have no deadlines, so they can take the processor time that the proofs leave while they wait.
+    nice -n 19 bash -c 'run_project Simulation' &
     proofs=($(projects_with Proof))
     # A time limit must not block an unrelated change on a slow machine. The checks of the data stay as they are.
     tier=proof QS_SOAK=1 QS_HOSTS_SLOW=${QS_HOSTS_SLOW:-3} run_projects 1 "${proofs[@]}"
+    wait
     projects+=("${proofs[@]/%/.proofs}")
 fi
 
