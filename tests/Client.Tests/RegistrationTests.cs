@@ -19,6 +19,9 @@ public sealed class RegistrationTests
             .Select(option => option.Name),
     ];
 
+    /// <summary>Where the first call and the second call name an identity.</summary>
+    public static MatrixTheoryData<string, string> PlacesOfIdentities => new(["nowhere", "setting", "string", "option"], ["string", "option"]);
+
     [Theory]
     [MemberData(nameof(Options))]
     public void Each_option_binds_from_a_single_value(string name)
@@ -118,16 +121,29 @@ public sealed class RegistrationTests
         Assert.Equal(["127.0.0.1:1"], used!.Gateways);
     }
 
-    [Theory]
-    [InlineData(nameof(QuicksilverClientOptions.Certificate))]
-    [InlineData(nameof(QuicksilverClientOptions.Credentials))]
-    [InlineData(nameof(QuicksilverClientOptions.TokenFile))]
-    [InlineData(nameof(QuicksilverClientOptions.Principal))]
-    public async Task A_second_registration_with_another_identity_stops_the_start(string option)
+    [Fact]
+    public void A_callback_that_finds_no_connection_string_leaves_that_of_the_configuration()
     {
-        var (builder, second) = (NewBuilder(None), typeof(QuicksilverClientOptions).GetProperty(option)!);
-        builder.Services.AddQuicksilverClient(options => options.Credentials = "first.key")
-            .AddQuicksilverClient(options => second.SetValue(options, "second"));
+        var builder = NewBuilder(None);
+        builder.Services.AddQuicksilverClient(options => options.ConnectionString = null);
+        using var host = builder.Build();
+
+        Assert.True(((QuicksilverClient)host.Services.GetRequiredService<IQuicksilverClient>()).HasNoCluster);
+    }
+
+    [Theory]
+    [MemberData(nameof(PlacesOfIdentities))]
+    public async Task A_second_registration_with_another_identity_stops_the_start(string first, string second)
+    {
+        const string Node = "https://127.0.0.1:1";
+        static Action<QuicksilverClientOptions> Name(string place, string file) => place switch
+        {
+            "option" => options => options.Credentials = file,
+            "string" => options => options.ConnectionString = $"{Node};Credentials={file}",
+            _ => _ => { },
+        };
+        var builder = NewBuilder($"ConnectionStrings:quicksilver={Node}{(first == "setting" ? ";Credentials=first.key" : "")}");
+        builder.Services.AddQuicksilverClient(Name(first, "first.key")).AddQuicksilverClient(Name(second, "second.key"));
         using var host = builder.Build();
 
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync(TestContext.Current.CancellationToken));

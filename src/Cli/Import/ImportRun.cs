@@ -282,7 +282,7 @@ internal sealed class ImportRun
         catch (DecoderFallbackException e)
         {
             throw new InvalidDataException(
-                $"After line {_last}, {_plan.Name} is not text in the encoding that its byte-order mark or --encoding names.", e);
+                $"{_plan.Name} is not text in the encoding that its byte-order mark or --encoding names, somewhere after line {_last}.", e);
         }
         catch (InvalidDataException e)
         {

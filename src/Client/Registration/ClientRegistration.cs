@@ -125,7 +125,7 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         if (options.Gateways.Count == 0)
         {
             // The empty string is reported as missing. The default gateway could be that of another cluster.
-            options.ConnectionString ??= "";
+            options.ConnectionString ??= configured ?? "";
         }
         else if (!hadGateways && options.ConnectionString == configured)
         {
@@ -136,42 +136,61 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         return options;
     }
 
+    /// <summary>The step runs without the first call's addresses and identity, so that what it names itself can be compared with them.</summary>
     private static void Repeat(Action<QuicksilverClientOptions> step, QuicksilverClientOptions options)
     {
-        var (connection, gateways, first) = (options.ConnectionString, options.Gateways.ToList(), AddressesOf(options));
-        var identity = IdentityOf(options);
+        var (connection, gateways, identity) = (options.ConnectionString, options.Gateways.ToList(), ClientIdentity.Of(options));
+        var first = TargetOf(options);
         options.ConnectionString = null;
         options.Gateways.Clear();
+        default(ClientIdentity).SetIn(options);
+        var key = options.CertificateKey;
+        options.CertificateKey = null;
         step(options);
-        if (identity != default && IdentityOf(options) != identity)
+        var later = options is { ConnectionString: null, Gateways: [] } ? first with { Identity = ClientIdentity.Of(options) } : TargetOf(options);
+        if (later.Addresses != first.Addresses)
         {
             throw new InvalidOperationException(
-                "AddQuicksilverClient was called twice, with different identities. Remove one of them. "
-                + "For a second identity, call AddKeyedQuicksilverClient.");
+                $"AddQuicksilverClient was called for {first.Addresses}, and again for {later.Addresses}. Remove one of the addresses. "
+                + "For a second cluster, call AddKeyedQuicksilverClient.");
         }
 
-        if (options is not { ConnectionString: null, Gateways: [] } && AddressesOf(options) is var later && later != first)
+        if (later.Identity != default && later.Identity != first.Identity)
         {
             throw new InvalidOperationException(
-                $"AddQuicksilverClient was called for {first}, and again for {later}. Remove one of the addresses. "
-                + "For a second cluster, call AddKeyedQuicksilverClient.");
+                "AddQuicksilverClient was called twice, with different identities. Set the identity in the first call. "
+                + "For a second identity, call AddKeyedQuicksilverClient.");
         }
 
         options.ConnectionString = connection;
         options.Gateways.Clear();
         gateways.ForEach(options.Gateways.Add);
+        identity.SetIn(options);
+        options.CertificateKey = key;
     }
 
-    private static (string?, string?, string?, string?, Delegate?) IdentityOf(QuicksilverClientOptions options) =>
-        (options.Certificate, options.Credentials, options.TokenFile, options.Principal, options.TokenCallback);
-
-    private static string AddressesOf(QuicksilverClientOptions options) => ClientAddresses.Resolve(options) is { HasNoCluster: false } resolved
-        ? string.Join(',', resolved.ToLinkOptions().Gateways.Select(address => address.ToLowerInvariant()).Distinct().Order(StringComparer.Ordinal))
-        : ConnectionSettings.None;
+    private static (string Addresses, ClientIdentity Identity) TargetOf(QuicksilverClientOptions options)
+    {
+        var resolved = ClientAddresses.Resolve(options);
+        var gateways = resolved.HasNoCluster ? [ConnectionSettings.None] : resolved.ToLinkOptions().Gateways;
+        var addresses = gateways.Select(address => address.ToLowerInvariant()).Distinct().Order(StringComparer.Ordinal);
+        return (string.Join(',', addresses), ClientIdentity.Of(resolved));
+    }
 
     /// <summary>Lets <c>services.Configure</c> set options that need other services, such as a token callback.</summary>
     private void ApplyOptionsPattern(IServiceProvider provider, QuicksilverClientOptions options) =>
         new StartedFactory(options, provider).Create(key ?? Options.DefaultName);
+
+    private readonly record struct ClientIdentity(
+        string? Certificate, string? Credentials, string? Secret, string? TokenFile, string? Principal,
+        Func<CancellationToken, ValueTask<string>>? TokenCallback)
+    {
+        public static ClientIdentity Of(QuicksilverClientOptions options) =>
+            new(options.Certificate, options.Credentials, options.Secret, options.TokenFile, options.Principal, options.TokenCallback);
+
+        public void SetIn(QuicksilverClientOptions options) =>
+            (options.Certificate, options.Credentials, options.Secret, options.TokenFile, options.Principal, options.TokenCallback) = this;
+    }
 
     private sealed class StartedFactory(QuicksilverClientOptions start, IServiceProvider provider) : OptionsFactory<QuicksilverClientOptions>(
         provider.GetServices<IConfigureOptions<QuicksilverClientOptions>>(),
