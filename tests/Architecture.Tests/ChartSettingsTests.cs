@@ -28,4 +28,16 @@ public sealed class ChartSettingsTests
             "--set-json", $$"""nodes.settings={"{{setting}}":"7d\n"}""");
         Assert.Equal((isRefused, isRefused), (code != 0, text.Contains("has a control character", StringComparison.Ordinal)));
     }
+
+    [Theory]
+    [InlineData("""hub.settings={"Hub:RaftLog":"database"}""")]
+    [InlineData("""nodes.settings={"Membership:Redis":"10.0.0.9"}""")]
+    [InlineData("""nodes.env=[{"name":"Quicksilver__Membership__PostgreSql","valueFrom":{"secretKeyRef":{"name":"a","key":"b"}}}]""")]
+    public async Task A_removed_setting_is_refused(string values)
+    {
+        var (code, text) = await ChartRenderingTests.HelmAsync(
+            "template", "a", Repository.PathOf("infra", "chart"), "--set", "image.repository=r", "--set-json", values);
+        Assert.NotEqual(0, code);
+        Assert.Contains("no longer exists", text, StringComparison.Ordinal);
+    }
 }

@@ -121,6 +121,22 @@ public sealed class RegistrationTests
         Assert.Equal(["127.0.0.1:1"], used!.Gateways);
     }
 
+    /// <summary>The missing file shows that the first call's identity is in use.</summary>
+    [Theory]
+    [InlineData("https://127.0.0.1:1;Gateway=127.0.0.1:2")]
+    [InlineData("https://127.0.0.1:1")]
+    public async Task A_second_registration_that_repeats_only_addresses_keeps_the_identity(string second)
+    {
+        var builder = NewBuilder("ConnectionStrings:quicksilver=https://127.0.0.1:1;Gateway=127.0.0.1:2");
+        builder.Services.AddQuicksilverClient(options => options.Credentials = "first.key")
+            .AddQuicksilverClient(options => options.ConnectionString = second);
+        using var host = builder.Build();
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(TestContext.Current.CancellationToken));
+
+        Assert.Contains("first.key", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_callback_that_finds_no_connection_string_leaves_that_of_the_configuration()
     {

@@ -140,25 +140,23 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
     private static void Repeat(Action<QuicksilverClientOptions> step, QuicksilverClientOptions options)
     {
         var (connection, gateways, identity) = (options.ConnectionString, options.Gateways.ToList(), ClientIdentity.Of(options));
-        var first = TargetOf(options);
+        var first = NamedBy(options);
         options.ConnectionString = null;
         options.Gateways.Clear();
         default(ClientIdentity).SetIn(options);
-        var key = options.CertificateKey;
-        options.CertificateKey = null;
         step(options);
-        var later = options is { ConnectionString: null, Gateways: [] } ? first with { Identity = ClientIdentity.Of(options) } : TargetOf(options);
-        if (later.Addresses != first.Addresses)
+        var later = NamedBy(options);
+        if (!later.Addresses.IsSubsetOf(first.Addresses))
         {
             throw new InvalidOperationException(
-                $"AddQuicksilverClient was called for {first.Addresses}, and again for {later.Addresses}. Remove one of the addresses. "
-                + "For a second cluster, call AddKeyedQuicksilverClient.");
+                $"AddQuicksilverClient was called for {string.Join(',', first.Addresses)}, and again for {string.Join(',', later.Addresses)}. "
+                + "Remove one of the addresses. For a second cluster, call AddKeyedQuicksilverClient.");
         }
 
         if (later.Identity != default && later.Identity != first.Identity)
         {
             throw new InvalidOperationException(
-                "AddQuicksilverClient was called twice, with different identities. Set the identity in the first call. "
+                "AddQuicksilverClient was called twice, with different identities. Set the identity only in the first call. "
                 + "For a second identity, call AddKeyedQuicksilverClient.");
         }
 
@@ -166,15 +164,22 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         options.Gateways.Clear();
         gateways.ForEach(options.Gateways.Add);
         identity.SetIn(options);
-        options.CertificateKey = key;
     }
 
-    private static (string Addresses, ClientIdentity Identity) TargetOf(QuicksilverClientOptions options)
+    /// <summary>What the options name, directly or in their connection string. They need not be complete.</summary>
+    private static (SortedSet<string> Addresses, ClientIdentity Identity) NamedBy(QuicksilverClientOptions options)
     {
-        var resolved = ClientAddresses.Resolve(options);
-        var gateways = resolved.HasNoCluster ? [ConnectionSettings.None] : resolved.ToLinkOptions().Gateways;
-        var addresses = gateways.Select(address => address.ToLowerInvariant()).Distinct().Order(StringComparer.Ordinal);
-        return (string.Join(',', addresses), ClientIdentity.Of(resolved));
+        static string HostAndPort(string address) =>
+            address.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(address, UriKind.Absolute, out var url) ? $"{url.Host}:{url.Port}" : address;
+
+        var text = options.ConnectionString is null ? null : ConnectionSettings.ParseAny(options.ConnectionString);
+        string[] inText = text is null ? []
+            : text.IsNone ? [ConnectionSettings.None]
+            : [.. text.Gateways, .. text.Endpoints.Select(url => url.AbsoluteUri)];
+        var identity = new ClientIdentity(
+            options.Certificate ?? text?.Certificate, options.Credentials ?? text?.Credentials, options.Secret ?? text?.Secret,
+            options.TokenFile ?? text?.Token, options.Principal ?? text?.Principal, options.TokenCallback);
+        return (new(options.Gateways.Concat(inText).Select(HostAndPort), StringComparer.OrdinalIgnoreCase), identity);
     }
 
     /// <summary>Lets <c>services.Configure</c> set options that need other services, such as a token callback.</summary>
