@@ -82,13 +82,13 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void A_member_that_names_no_list_counts_until_it_restarts_with_a_different_one()
+    public void A_member_counts_until_it_restarts_with_a_different_list()
     {
         var members = Addresses(3);
         var formation = new Formation(new(members[0].Node, 1, Run: 1), members);
-        formation.OnEmpty(new(members[1].Node, 1, Run: 2));
+        formation.OnEmpty(new(members[1].Node, 1, Run: 2, formation.Self.ListHash));
         Assert.Equal(members[2..], formation.Missing);
-        formation.OnAsked(new(members[1].Node, 1, Run: 3, formation.ListHash + 1));
+        formation.OnAsked(new(members[1].Node, 1, Run: 3, formation.Self.ListHash + 1));
         Assert.Equal(members[1..], formation.Missing);
     }
 

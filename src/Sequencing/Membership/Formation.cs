@@ -6,8 +6,8 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>"I am this member, and have no data": question and answer alike.</summary>
 /// <param name="Level">The highest feature level that it can apply.</param>
-/// <param name="Run">Random, and another one after each start; 0 matches every list.</param>
-/// <param name="ListHash">Of its configured members; 0 matches every list.</param>
+/// <param name="Run">Random, and another one after each start.</param>
+/// <param name="ListHash">Of the names and endpoints of its configured members, in any order. Its <see cref="Formation"/> fills it in.</param>
 internal readonly record struct EmptyMember(NodeId Node, int Level, UInt128 Run, ulong ListHash = 0);
 
 /// <summary>
@@ -27,11 +27,10 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
     private readonly Dictionary<NodeId, string> _objections = [];
     private HubMember? _formedWithout;
 
-    public EmptyMember Self => self;
-
-    /// <summary>Of the names and endpoints of the members, in whatever order they are configured.</summary>
-    public ulong ListHash { get; } =
-        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(MembershipText.Encode(new(members, LogIndex.None))));
+    public EmptyMember Self { get; } = self with
+    {
+        ListHash = BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(MembershipText.Encode(new(members, LogIndex.None)))),
+    };
 
     /// <summary>For people: why each of <see cref="Missing"/> is missing.</summary>
     public string Obstacles
@@ -53,7 +52,7 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
         {
             lock (_gate)
             {
-                return [.. members.Where(member => member.Node != self.Node && !_empty.ContainsKey(member.Node))];
+                return [.. members.Where(member => member.Node != Self.Node && !_empty.ContainsKey(member.Node))];
             }
         }
     }
@@ -68,7 +67,7 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
         {
             lock (_gate)
             {
-                return _empty.Values.Append(self).Min(member => member.Level);
+                return _empty.Values.Append(Self).Min(member => member.Level);
             }
         }
     }
@@ -83,12 +82,12 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
     {
         lock (_gate)
         {
-            if (other.Node == self.Node || !members.Any(member => member.Node == other.Node))
+            if (other.Node == Self.Node || !members.Any(member => member.Node == other.Node))
             {
                 return;
             }
 
-            if (other.ListHash == 0 || other.ListHash == ListHash)
+            if (other.ListHash == Self.ListHash)
             {
                 notes[other.Node] = other;
                 return;

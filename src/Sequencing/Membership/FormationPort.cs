@@ -149,7 +149,7 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         BinaryPrimitives.WriteUInt128LittleEndian(run, formation.Self.Run);
         writer.WriteRaw(run);
         Span<byte> hash = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(hash, formation.ListHash);
+        BinaryPrimitives.WriteUInt64LittleEndian(hash, formation.Self.ListHash);
         writer.WriteRaw(hash);
         return writer.ToArray();
     }
