@@ -294,6 +294,6 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
             s_acknowledged.OrderBy(write => write.Key, StringComparer.Ordinal).Select(write => (write.Key, write.Value.Revision)),
             rows.Select(row => (row.Key.ToString(), row.Entry.Revision)));
         s_equalAt = after;
-        TestContext.Current.TestOutputHelper?.WriteLine($"{s_acknowledged.Count - known} writes, {s_acknowledged.Count} in all, {cluster.Restarts} nodes declared dead so far");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{s_acknowledged.Count - known} writes, {s_acknowledged.Count} in all");
     }
 }

@@ -45,22 +45,15 @@ public sealed class DurableBeforeAnswerTests(SharedProcessCluster shared)
                 }
             },
             Stop)).ToList();
-        var ended = new List<AcknowledgementAudit>();
-        var trace = await AttachAsync();
-        await using var last = new Last(() => trace);
+        await using var trace = await SyscallTrace.AttachAsync(
+            follower.Pid, cluster.Sub("trace"), IPEndPoint.Parse(follower.Raft!).Port, cluster.Nodes.DataOf(follower.Node),
+            () => Volatile.Read(ref number), Stop);
         var (before, since) = (0, TimeProvider.System.GetTimestamp());
         await Eventually.TrueAsync(
             async () =>
             {
-                if (trace.HasEnded)
-                {
-                    // Held up by its tracer and a busy machine, it was declared dead: another process has its place.
-                    ended.Add(trace.Read());
-                    await trace.DisposeAsync();
-                    trace = await AttachAsync();
-                }
-
-                var now = ended.Sum(audit => audit.Acknowledgements) + trace.Read().Acknowledgements;
+                Assert.False(trace.HasEnded, cluster.Nodes.LogEnd(follower.Node));
+                var now = trace.Read().Acknowledgements;
                 if (now > before)
                 {
                     (before, since) = (now, TimeProvider.System.GetTimestamp());
@@ -82,23 +75,8 @@ public sealed class DurableBeforeAnswerTests(SharedProcessCluster shared)
             $"{acknowledgements} acknowledgements", Stop, Limit + TimeSpan.FromSeconds(acknowledgements / 10));
         await enough.CancelAsync();
         await Task.WhenAll(writers);
-        ended.Add(trace.Read());
-        var (all, early) = (ended.Sum(audit => audit.Acknowledgements), ended.Sum(audit => audit.Early));
-        Assert.True(early == 0, $"{early} of {all} acknowledgements left too early; {ended.Find(audit => audit.Early > 0)?.FirstEarly}");
-        TestContext.Current.TestOutputHelper?.WriteLine($"{all} acknowledgements, {early} early, of {ended.Count} processes");
-
-        async Task<SyscallTrace> AttachAsync()
-        {
-            await cluster.ReadyAsync(Stop);
-            return await SyscallTrace.AttachAsync(
-                cluster.Nodes[follower.Node].Pid, cluster.Sub("trace"), IPEndPoint.Parse(follower.Raft!).Port, cluster.Nodes.DataOf(follower.Node),
-                () => Volatile.Read(ref number), Stop);
-        }
-    }
-
-    /// <summary>Ends the trace that there is at the end of the test.</summary>
-    private sealed class Last(Func<SyscallTrace> trace) : IAsyncDisposable
-    {
-        public ValueTask DisposeAsync() => trace().DisposeAsync();
+        var audit = trace.Read();
+        Assert.True(audit.Early == 0, $"{audit.Early} of {audit.Acknowledgements} acknowledgements left too early; {audit.FirstEarly}");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{audit.Acknowledgements} acknowledgements");
     }
 }

@@ -59,9 +59,6 @@ public sealed class HistoryTests
             await ProgressAsync(history, operations, clients);
             await enough.CancelAsync();
             await Task.WhenAll(clients);
-
-            // A node that was declared dead during the last strike may find that out only now, and is started again then.
-            await cluster.ReadyAsync(Stop);
             await cluster.EqualAsync(Stop);
         }
         finally

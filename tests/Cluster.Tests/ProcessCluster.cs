@@ -8,27 +8,14 @@ using Quicksilver.Testing.Checkers;
 
 namespace Quicksilver.Cluster.Tests;
 
-/// <summary>
-/// A local cluster of real processes for one test, on ports and in a directory of its own. A node of version 0.1 that ends itself because the other silos
-/// of its region declared it dead is started again, as its supervisor would: two seconds without processor time, which
-/// a busy machine may give it, are enough for that. Whatever else ends a node is the test's own affair.
-/// </summary>
+/// <summary>A local cluster of real processes for one test, on ports and in a directory of its own.</summary>
 public sealed class ProcessCluster : IAsyncDisposable
 {
-    /// <summary>What a node of version 0.1 says as it ends because others declared it dead. For the first release, Orleans says it.</summary>
-    private static readonly string[] DeclaredDead = ["declared this node dead", "I have been told I am dead"];
-
     private readonly TempDirectory _directory = new();
 
     private readonly MemberNetwork? _network;
 
     private readonly Func<string, IEnumerable<string>>? _under;
-
-    private readonly CancellationTokenSource _end = new();
-
-    private Task _supervisor = Task.CompletedTask;
-
-    private int _restarts;
 
     private ProcessCluster(
         int hubs, string[] regions, int replicasPerRegion, MemberNetwork? network, Func<string, IEnumerable<string>>? under,
@@ -56,9 +43,6 @@ public sealed class ProcessCluster : IAsyncDisposable
     /// <summary>What a client of this cluster shows; null while a node has no TLS.</summary>
     private string? Certificate => Nodes.Layout.Nodes.All(node => node.Certificate is not null) ? Nodes.Administrator : null;
 
-    /// <summary>How often a node was started again because it had been declared dead.</summary>
-    public int Restarts => Volatile.Read(ref _restarts);
-
     /// <param name="network">Where the hub nodes are to be; null for this machine's loopback.</param>
     /// <param name="under">A command to start each node under; null for none.</param>
     /// <param name="prepare">What is done before the nodes are started; null for nothing.</param>
@@ -76,7 +60,6 @@ public sealed class ProcessCluster : IAsyncDisposable
                 cluster.Start(node.Node);
             }
 
-            cluster._supervisor = EveryTickAsync(cluster.StartAllDeclaredDead, cluster._end.Token);
             await cluster.ReadyAsync(stop);
             return cluster;
         }
@@ -88,9 +71,8 @@ public sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until all nodes are ready. One that was declared dead meanwhile is started again and waited for.</summary>
-    public Task ReadyAsync(CancellationToken stop) => Nodes.ReadyAsync(
-        Nodes.Layout.Nodes.Select(node => node.Node), ChildProcess.Limit, stop, node => StartDeclaredDead(node) || Nodes.IsRunning(node));
+    /// <summary>Waits until all nodes are ready.</summary>
+    public Task ReadyAsync(CancellationToken stop) => Nodes.ReadyAsync(Nodes.Layout.Nodes.Select(node => node.Node), ChildProcess.Limit, stop);
 
     /// <summary>Starts a node that does not run, in its place in the network, under what all are started under.</summary>
     public void Start(string node) => Nodes.Start(node, Under(node));
@@ -117,9 +99,7 @@ public sealed class ProcessCluster : IAsyncDisposable
         ChildProcess.Start("Quicksilver.Cli", "qs", [.. args, "--gateway", Nodes[node].Gateway, .. Certificate is { } certificate ? (string[])["--certificate", certificate] : []]);
 
     /// <summary>Starts a node again whenever its process has ended, as a supervisor does in production.</summary>
-    public Task SuperviseAsync(string node, CancellationToken end) => EveryTickAsync(() => Nodes.StartAgain(node, Under(node)), end);
-
-    private static Task EveryTickAsync(Action look, CancellationToken end) => Task.Run(
+    public Task SuperviseAsync(string node, CancellationToken end) => Task.Run(
         async () =>
         {
             using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
@@ -127,7 +107,7 @@ public sealed class ProcessCluster : IAsyncDisposable
             {
                 while (await timer.WaitForNextTickAsync(end))
                 {
-                    look();
+                    Nodes.StartAgain(node, Under(node));
                 }
             }
             catch (OperationCanceledException) when (end.IsCancellationRequested)
@@ -136,25 +116,6 @@ public sealed class ProcessCluster : IAsyncDisposable
             }
         },
         CancellationToken.None);
-
-    private void StartAllDeclaredDead()
-    {
-        foreach (var node in Nodes.Layout.Nodes)
-        {
-            StartDeclaredDead(node.Node);
-        }
-    }
-
-    private bool StartDeclaredDead(string node)
-    {
-        if (!Nodes.StartAgain(node, Under(node), log => Array.Exists(DeclaredDead, text => log.Contains(text, StringComparison.Ordinal))))
-        {
-            return false;
-        }
-
-        Interlocked.Increment(ref _restarts);
-        return true;
-    }
 
     /// <summary>Starts every node that does not run, and wakes up those that were paused.</summary>
     public void StartEnded()
@@ -279,8 +240,7 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     /// <summary>
     /// Waits until all nodes are at one position and could be compared there, and returns its revision. A node that cannot be asked
-    /// is waited for (one that its cluster declared dead during a pause needs seconds to find that out and start again); one that
-    /// differs is a failure at once.
+    /// is waited for; one that differs is a failure at once.
     /// </summary>
     public async Task<Revision> EqualAsync(CancellationToken stop)
     {
@@ -341,16 +301,7 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
-        try
-        {
-            await _supervisor;
-        }
-        finally
-        {
-            await Task.WhenAll(Nodes.Layout.Nodes.Select(node => Nodes.KillAsync(node.Node, CancellationToken.None)));
-            _end.Dispose();
-            _directory.Dispose();
-        }
+        await Task.WhenAll(Nodes.Layout.Nodes.Select(node => Nodes.KillAsync(node.Node, CancellationToken.None)));
+        _directory.Dispose();
     }
 }

@@ -34,8 +34,6 @@ public sealed class PeerProofTests : IDisposable
         Assert.Equal("its signature is wrong", ProblemOf(proof, hub, "other"));
         Assert.Contains("valid from", ProblemOf(proof, hub, "text", CertificateAuthority.DefaultLife + TimeSpan.FromDays(1)), StringComparison.Ordinal);
         Assert.Contains("authority", ProblemOf(PeerProof.Sign(Node("eu-0", "eu", "other"), "text"), hub, "text"), StringComparison.Ordinal);
-
-        // Nodes before version 0.5 check this text.
     }
 
     [Fact]

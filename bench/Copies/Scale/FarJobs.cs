@@ -123,7 +123,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
             await RepeatedAsync($"new region, {killed} killed", regionBytes, killed, async () =>
             {
                 cluster.Start(Region, link.Address);
-                await cluster.Nodes.ReadyAsync([Region], TimeSpan.FromHours(1), stop, isStarted: static _ => true);
+                await cluster.Nodes.ReadyAsync([Region], TimeSpan.FromHours(1), stop, isSupervised: true);
                 await cluster.QsAsync(["verify"]);
                 await cluster.RemoveAsync(Region);
             });
@@ -132,7 +132,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
         await RepeatedAsync($"backup, {Hub} killed", backupBytes, Hub, async () =>
         {
             await BackUpAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await cluster.Nodes.ReadyAsync([Hub], TimeSpan.FromHours(1), stop, isStarted: static _ => true);
+            await cluster.Nodes.ReadyAsync([Hub], TimeSpan.FromHours(1), stop, isSupervised: true);
             await cluster.QsAsync(["backup", Backup], link.Address);
         });
         await RepeatedAsync("backup, qs killed", backupBytes, killed: null, async () =>

@@ -15,12 +15,6 @@ public sealed class LocalCluster
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
 
-    /// <summary>Processes that were told to end and may not have ended yet. What is not among them ends by itself.</summary>
-    private readonly HashSet<int> _ending = [];
-
-    /// <summary>How long the log of a node was when it was started from here.</summary>
-    private readonly Dictionary<string, long> _logged = [];
-
     private LocalCluster(string data, ClusterLayout layout, TimeProvider time)
     {
         Data = Path.GetFullPath(data);
@@ -183,28 +177,16 @@ public sealed class LocalCluster
         }
     }
 
-    /// <summary>
-    /// Starts a node again that does not run, as a supervisor does; false where it was left as it is. Nobody else can start it, or begin to
-    /// end it, between the look and the start.
-    /// </summary>
-    /// <param name="isToRun">
-    /// Judges by what the node has logged since it was started, and is asked only about one that ended by itself; what was ended from here is
-    /// left then. Null: whatever ended it, it is started.
-    /// </param>
-    public bool StartAgain(string node, IEnumerable<string> under, Func<string, bool>? isToRun = null)
+    /// <summary>Starts a node again that does not run, as a supervisor does. Nobody else can start it between the look and the start.</summary>
+    public void StartAgain(string node, IEnumerable<string> under)
     {
         lock (_gate)
         {
             // Another may have been put into its place since whoever asks has looked.
-            if (Layout.Nodes.FirstOrDefault(other => other.Node == node) is not { } planned
-                || IsRunning(planned)
-                || (isToRun is not null && (planned.Pid == 0 || _ending.Contains(planned.Pid) || !isToRun(LoggedSinceStart(planned)))))
+            if (Layout.Nodes.FirstOrDefault(other => other.Node == node) is { } planned && !IsRunning(planned))
             {
-                return false;
+                Launch(planned, under);
             }
-
-            Launch(planned, under);
-            return true;
         }
     }
 
@@ -212,14 +194,13 @@ public sealed class LocalCluster
     {
         var configuration = ConfigurationOf(planned.Node);
         string[] command = [.. under, .. planned.Image is null ? [planned.Executable ?? SiloExecutable, "--config", configuration] : NodeContainer.Prepare(planned, Data, configuration)];
-        _logged[planned.Node] = File.Exists(planned.Log) ? new FileInfo(planned.Log).Length : 0;
         Record(planned with { Pid = NodeProcess.Start(command[0], command[1..], planned.Log), Configuration = configuration });
     }
 
     /// <summary>Ends a node with SIGKILL, as a crash does.</summary>
     public async Task KillAsync(string node, CancellationToken cancellation)
     {
-        var ending = ToEnd(node);
+        var ending = this[node];
         if (this[node].Image is not null)
         {
             NodeContainer.Kill(this[node]);
@@ -237,22 +218,11 @@ public sealed class LocalCluster
     /// <summary>Ends a node with SIGTERM; with SIGKILL where it does not end in time.</summary>
     public async Task StopAsync(string node, CancellationToken cancellation)
     {
-        var ending = ToEnd(node);
+        var ending = this[node];
         NodeProcess.Terminate(ProcessOf(node));
         if (!await GoneAsync(ending, StopTimeout, cancellation))
         {
             await KillAsync(node, cancellation);
-        }
-    }
-
-    /// <summary>A node as it runs, which is told to end now.</summary>
-    private ClusterNode ToEnd(string node)
-    {
-        lock (_gate)
-        {
-            var ending = this[node];
-            _ending.Add(ending.Pid);
-            return ending;
         }
     }
 
@@ -264,8 +234,8 @@ public sealed class LocalCluster
     /// <summary>
     /// Waits until nodes are ready. Throws where one ends instead, with the end of its log, and <see cref="TimeoutException"/>.
     /// </summary>
-    /// <param name="isStarted">Asked about a node that does not run: true where it was started again, and is waited for. Null: none is.</param>
-    public async Task ReadyAsync(IEnumerable<string> nodes, TimeSpan timeout, CancellationToken cancellation, Func<string, bool>? isStarted = null)
+    /// <param name="isSupervised">True if the caller starts a node again that has ended, so that the wait goes on.</param>
+    public async Task ReadyAsync(IEnumerable<string> nodes, TimeSpan timeout, CancellationToken cancellation, bool isSupervised = false)
     {
         // Its own node on its own machine, known by its port.
         using var handler = new HttpClientHandler { ServerCertificateCustomValidationCallback = static (_, _, _, _) => true };
@@ -275,7 +245,7 @@ public sealed class LocalCluster
         {
             while (!await IsReadyAsync(http, node, cancellation))
             {
-                if (!IsRunning(node) && !(isStarted?.Invoke(node) ?? false))
+                if (!IsRunning(node) && !isSupervised)
                 {
                     throw new InvalidOperationException($"Node '{node}' ended instead of getting ready. Its log ends with:\n{LogEnd(node)}");
                 }
@@ -308,20 +278,6 @@ public sealed class LocalCluster
     public string LogEnd(string node, int lines = 15) =>
         File.Exists(this[node].Log) ? string.Join('\n', File.ReadLines(this[node].Log).TakeLast(lines)) : "(no log)";
 
-    /// <summary>What a node has logged since it was started from here.</summary>
-    private string LoggedSinceStart(ClusterNode node)
-    {
-        if (!File.Exists(node.Log))
-        {
-            return "";
-        }
-
-        using var log = new FileStream(node.Log, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-        log.Position = _logged.GetValueOrDefault(node.Node);
-        using var reader = new StreamReader(log);
-        return reader.ReadToEnd();
-    }
-
     private async Task<bool> GoneAsync(ClusterNode ending, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = _time.GetTimestamp();
@@ -342,8 +298,6 @@ public sealed class LocalCluster
             {
                 Record(known with { Pid = 0 });
             }
-
-            _ending.Remove(ending.Pid);
         }
 
         return true;
