@@ -158,6 +158,8 @@ export DOTNET_ROOT=${DOTNET_ROOT:-$(dotnet --list-sdks | sed -n '$s/.*\[\(.*\)\/
 export DOTNET_TieredPGO=0
 # Code that is never writable and executable at once costs system calls for each method that is compiled. The soak tests keep it, as nodes do.
 [ "$tier" = soak ] || export DOTNET_EnableWriteXorExecute=0
+# The tests keep all cores busy, so a thread that spins for work takes time from another process.
+[ "$tier" = soak ] || export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 echo "Building ..."
 start=$SECONDS
 solution=Quicksilver.Orleans.sln
