@@ -89,6 +89,12 @@ public sealed class SpreadHubTests
         await using var asiaLoad = await sites[2].StartLoadAsync();
         KubeLoad[] loads = [euLoad, usLoad, asiaLoad];
         await sites[0].Release.QsAsync("keyspace", "create", "flags");
+        foreach (var site in sites)
+        {
+            // The qs of a replica's pod has the rights of its region.
+            await sites[0].Release.QsAsync("access", "add", $"region.{site.Region}", "--write", "flags");
+        }
+
         var times = new List<TimeSpan>();
         foreach (var near in (int[])[80, 20])
         {
