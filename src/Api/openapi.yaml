@@ -680,6 +680,9 @@ components:
             properties:
               keyspace: { type: string, enum: [created, updated, deleted] }
         changeCount: { type: integer, description: How many there are in all }
+        putCount: { type: integer, description: How many of them put a key. Missing if an older node has answered }
+        deleteCount: { type: integer, description: How many of them deleted one key. Missing if an older node has answered }
+        batch: { type: string, description: "The ID that all revisions of one import or undo share, if it was written in batches" }
         overriddenGuards: { type: string, description: "The guards that the writer has overridden, with a space between them" }
     Transaction:
       type: object

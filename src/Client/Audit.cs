@@ -21,8 +21,17 @@ public sealed record AuditFilter
     [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(3)] public int Limit { get; init; } = 100;
 
-    /// <inheritdoc cref="AuditRequest.WithAllKeys"/>
+    /// <summary>True to name every key of an ordinary transaction. <see cref="AuditKeys"/> then reads those of a bulk transaction.</summary>
     [field: NonSerialized] internal bool WithAllKeys { get; init; }
+
+    /// <inheritdoc cref="AuditRequest.KeysAfter"/>
+    [field: NonSerialized] internal ReadOnlyMemory<byte> KeysAfter { get; init; }
+
+    /// <inheritdoc cref="AuditRequest.Prefix"/>
+    [field: NonSerialized] internal ReadOnlyMemory<byte> Prefix { get; init; }
+
+    /// <inheritdoc cref="AuditRequest.Batch"/>
+    [field: NonSerialized] internal string? Batch { get; init; }
 }
 
 /// <summary>One revision: who made it, when, and what it changed.</summary>
@@ -44,10 +53,24 @@ public sealed record AuditEntry(
     /// <summary>The guards that refused the change and that its writer has overridden, with a space between them; null if there were none.</summary>
     [Id(6)] public string? OverriddenGuards { get; init; }
 
+    /// <summary>How many of the changes put a key. Null if the node is too old to count them.</summary>
+    [Id(7)] public int? PutCount { get; init; }
+
+    /// <summary>How many of the changes deleted one key. Null if the node is too old to count them.</summary>
+    [Id(8)] public int? DeleteCount { get; init; }
+
+    /// <summary>The ID that all revisions of one import or undo share, if it was written in batches; null for another write.</summary>
+    [Id(9)] public string? Batch { get; init; }
+
+    /// <summary>Equal for the batches of one change. A writer cannot join the change of another one by copying its ID.</summary>
+    internal (string? Keyspace, string? Principal, string? Batch, Revision Alone) ChangeId =>
+        (Keyspace, Principal, Batch, Batch is null ? Revision : Revision.None);
+
     /// <inheritdoc/>
     public override string ToString() =>
         $"AuditEntry {{ Revision = {Revision}, CommittedAt = {CommittedAt:O}, Principal = {Principal}, Keyspace = {Keyspace}, "
-        + $"Changes = {ListText.Of(Changes)}, ChangeCount = {ChangeCount}, OverriddenGuards = {OverriddenGuards} }}";
+        + $"Changes = {ListText.Of(Changes)}, ChangeCount = {ChangeCount}, OverriddenGuards = {OverriddenGuards}, "
+        + $"PutCount = {PutCount}, DeleteCount = {DeleteCount}, Batch = {Batch} }}";
 }
 
 /// <summary>What was done to a key or to a keyspace.</summary>

@@ -70,7 +70,11 @@ public sealed class SerializerTests : IDisposable
         new ResolveAnswer(ReadStatus.KeyspaceNotFound, Context, null, null),
         new ListKeyspacesRequest(Requirement, KeyspaceName.Parse("a"), 5), new ListKeyspacesRequest(Requirement, null, 5),
         new ListKeyspacesAnswer(ReadStatus.Ok, Context, [Keyspace, Keyspace with { Id = new(1) }], true, "problem"),
-        new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5) { WithAllKeys = true }, Audited, Audited.Keys[0],
+        new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5)
+        {
+            WithAllKeys = true, PagesKeys = true, KeysAfter = Bytes, Prefix = Bytes, Batch = "b",
+        },
+        Audited, Audited.Keys[0],
         new AuditAnswer(ReadStatus.Ok, Context, [Audited, Audited with { Principal = null, Keyspace = null, Keys = [] }], new(8), true, new(7), "problem"),
         Sample, new NodeTrend(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(4), [Sample, Sample with { Lag = null }]),
         new PinAnswer(5, Cluster, Position, "problem") { CanPoll = true },
@@ -182,7 +186,10 @@ public sealed class SerializerTests : IDisposable
 
     private static NodeSample Sample => new(new(7), TimeSpan.FromSeconds(3), 99);
 
-    private static AuditedRevision Audited => new(new(9), new(6), "checkout", KeyspaceName.Parse("a"), [new(ChangeKind.PrefixDeleted, Bytes)], 3) { OverriddenGuards = "not-empty" };
+    private static AuditedRevision Audited => new(new(9), new(6), "checkout", KeyspaceName.Parse("a"), [new(ChangeKind.PrefixDeleted, Bytes)], 3)
+    {
+        OverriddenGuards = "not-empty", PutCount = 2, DeleteCount = 0, Batch = "b",
+    };
 
     private static CopyStatus Copy => new(NodeId.Parse("hub-0"), 1, 2) { Share = 0.5, Left = TimeSpan.FromSeconds(3), IsPaused = true };
 

@@ -62,12 +62,23 @@ internal static class Messages
         Rollout = (V1.Version.Types.Outcome)(int)version.Rollout,
     };
 
-    public static V1.AuditedRevision ToRevision(AuditEntry entry) => new()
+    public static V1.AuditedRevision ToRevision(AuditEntry entry)
     {
-        Revision = entry.Revision.Value, CommittedAt = ToTime(entry.CommittedAt), Principal = entry.Principal ?? "", Keyspace = entry.Keyspace ?? "", ChangeCount = entry.ChangeCount,
-        OverriddenGuards = entry.OverriddenGuards ?? "",
-        Changes = { entry.Changes.Select(change => new V1.AuditedChange { Kind = (V1.AuditedChange.Types.Kind)(int)change.Kind, Key = change.Key.ToBytes() }) },
-    };
+        var changes = entry.Changes.Select(
+            change => new V1.AuditedChange { Kind = (V1.AuditedChange.Types.Kind)(int)change.Kind, Key = change.Key.ToBytes() });
+        var made = new V1.AuditedRevision
+        {
+            Revision = entry.Revision.Value, CommittedAt = ToTime(entry.CommittedAt), Principal = entry.Principal ?? "",
+            Keyspace = entry.Keyspace ?? "", Changes = { changes }, ChangeCount = entry.ChangeCount,
+            OverriddenGuards = entry.OverriddenGuards ?? "", Batch = entry.Batch ?? "",
+        };
+        if (entry is { PutCount: { } puts, DeleteCount: { } deletes })
+        {
+            (made.PutCount, made.DeleteCount) = (puts, deletes);
+        }
+
+        return made;
+    }
 
     private static Timestamp? ToTime(DateTimeOffset? time) => time?.ToTimestamp();
 

@@ -131,6 +131,17 @@ internal static class JsonAnswers
 
         json.WriteEndArray();
         json.WriteNumber("changeCount", entry.ChangeCount);
+        if (entry is { PutCount: { } puts, DeleteCount: { } deletes })
+        {
+            json.WriteNumber("putCount", puts);
+            json.WriteNumber("deleteCount", deletes);
+        }
+
+        if (entry.Batch is { } batch)
+        {
+            json.WriteString("batch", batch);
+        }
+
         WriteGuards(json, entry.OverriddenGuards);
         json.WriteEndObject();
     }

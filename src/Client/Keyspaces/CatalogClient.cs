@@ -153,7 +153,8 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
             node => node.AuditAsync(
                 new(client.SessionState.RequirePast(ReadOptions.Session, upTo ?? Revision.None), keyspace, filter.Principal, upTo, filter.Limit)
                 {
-                    WithAllKeys = filter.WithAllKeys,
+                    WithAllKeys = filter.WithAllKeys, PagesKeys = true, KeysAfter = new(filter.KeysAfter), Prefix = new(filter.Prefix),
+                    Batch = filter.Batch,
                 }),
             ReadOptions.Session, client.Requests.Begin(),
             cancellation).ConfigureAwait(false);
@@ -171,6 +172,6 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
         made.Revision, DateTimeOffset.FromUnixTimeMilliseconds(made.Time.Value), made.Principal, made.Keyspace?.Value,
         [.. made.Keys.Select(key => new AuditedChange(key.Kind, key.Key.Length == 0 ? default : Key.From(key.Key.Span)))], made.KeyCount)
     {
-        OverriddenGuards = made.OverriddenGuards,
+        OverriddenGuards = made.OverriddenGuards, PutCount = made.PutCount, DeleteCount = made.DeleteCount, Batch = made.Batch,
     };
 }

@@ -11,7 +11,8 @@ internal static class AuditWire
         var query = new AuditQuery
         {
             Requirement = request.Requirement.ToWire(), Keyspace = request.Keyspace?.Value ?? "", Principal = request.Principal ?? "",
-            Limit = request.Limit, WithAllKeys = request.WithAllKeys,
+            Limit = request.Limit, WithAllKeys = request.WithAllKeys, PagesKeys = request.PagesKeys,
+            KeysAfter = request.KeysAfter.ToBytes(), Prefix = request.Prefix.ToBytes(), Batch = request.Batch ?? "",
         };
         if (request.UpTo is { } upTo)
         {
@@ -25,7 +26,8 @@ internal static class AuditWire
         ? throw new MalformedDataException("A revision is negative.")
         : new(requirement, NameOf(query.Keyspace), TextOf(query.Principal), query.HasUpTo ? new Revision(query.UpTo) : null, query.Limit)
         {
-            WithAllKeys = query.WithAllKeys,
+            WithAllKeys = query.WithAllKeys, PagesKeys = query.PagesKeys, KeysAfter = query.KeysAfter.ToPayload(),
+            Prefix = query.Prefix.ToPayload(), Batch = TextOf(query.Batch),
         };
 
     public static AuditResponse ToWire(this AuditAnswer answer, uint status) => new()
@@ -38,18 +40,28 @@ internal static class AuditWire
         (ReadStatus)(byte)response.Status, response.Context.ToContext(), [.. response.Entries.Select(ToRevision)], new(response.Next),
         response.HasMore, new(response.Oldest), response.Problem.ToProblem());
 
-    private static AuditResponse.Types.Entry ToEntry(AuditedRevision made) => new()
+    private static AuditResponse.Types.Entry ToEntry(AuditedRevision made)
     {
-        Revision = made.Revision.Value, Time = made.Time.Value, Principal = made.Principal ?? "", Keyspace = made.Keyspace?.Value ?? "",
-        Keys = { made.Keys.Select(key => new AuditResponse.Types.Key { Kind = (uint)key.Kind, Name = key.Key.ToBytes() }) },
-        KeyCount = made.KeyCount, OverriddenGuards = made.OverriddenGuards ?? "",
-    };
+        var entry = new AuditResponse.Types.Entry
+        {
+            Revision = made.Revision.Value, Time = made.Time.Value, Principal = made.Principal ?? "", Keyspace = made.Keyspace?.Value ?? "",
+            Keys = { made.Keys.Select(key => new AuditResponse.Types.Key { Kind = (uint)key.Kind, Name = key.Key.ToBytes() }) },
+            KeyCount = made.KeyCount, OverriddenGuards = made.OverriddenGuards ?? "", Batch = made.Batch ?? "",
+        };
+        if (made is { PutCount: { } puts, DeleteCount: { } deletes })
+        {
+            (entry.PutCount, entry.DeleteCount) = (puts, deletes);
+        }
+
+        return entry;
+    }
 
     private static AuditedRevision ToRevision(AuditResponse.Types.Entry entry) => new(
         new(entry.Revision), new(entry.Time), TextOf(entry.Principal), NameOf(entry.Keyspace),
         [.. entry.Keys.Select(key => new AuditedKey((ChangeKind)(byte)key.Kind, key.Name.ToPayload()))], entry.KeyCount)
     {
-        OverriddenGuards = TextOf(entry.OverriddenGuards),
+        OverriddenGuards = TextOf(entry.OverriddenGuards), Batch = TextOf(entry.Batch),
+        PutCount = entry.HasPutCount ? entry.PutCount : null, DeleteCount = entry.HasDeleteCount ? entry.DeleteCount : null,
     };
 
     private static string? TextOf(string text) => text.Length == 0 ? null : text;

@@ -39,6 +39,18 @@ public sealed record AuditRequest(
 {
     /// <summary>True to name every key of a revision.</summary>
     [Id(5)] internal bool WithAllKeys { get; init; }
+
+    /// <summary>True if the caller fetches the keys of a bulk transaction with <see cref="KeysAfter"/>, so the first ones suffice.</summary>
+    [Id(6)] internal bool PagesKeys { get; init; }
+
+    /// <summary>If it is not empty, the answer has only a page of the keys after this one, of the bulk transaction <see cref="UpTo"/>.</summary>
+    [Id(7)] internal Payload KeysAfter { get; init; }
+
+    /// <summary>Only keys with this prefix are named and counted. An older node ignores it.</summary>
+    [Id(8)] internal Payload Prefix { get; init; }
+
+    /// <summary>Only revisions with this <see cref="AuditedRevision.Batch"/>. An older node ignores it.</summary>
+    [Id(9)] internal string? Batch { get; init; }
 }
 
 /// <param name="Key">The key, or the prefix; empty where it is about the keyspace.</param>
@@ -62,6 +74,15 @@ public sealed record AuditedRevision(
     /// <summary>Names of the guards that the writer has overridden, with a space between them; null for none.</summary>
     [Id(6)]
     public string? OverriddenGuards { get; init; }
+
+    /// <summary>How many of the keys were put. Null from an older node.</summary>
+    [Id(7)] internal int? PutCount { get; init; }
+
+    /// <summary>How many of the keys were deleted, without deleted prefixes. Null from an older node.</summary>
+    [Id(8)] internal int? DeleteCount { get; init; }
+
+    /// <summary>The ID that the batches of one change share; null for another write.</summary>
+    [Id(9)] internal string? Batch { get; init; }
 }
 
 /// <param name="Next">Everything after this revision was looked at.</param>
