@@ -8,7 +8,8 @@ namespace Quicksilver.Cli;
 /// Lists what a keyspace had at a revision, while others write to it. Its keys are those that are there and have not changed since, and those that the history
 /// names. Most of their rows are still as they were, and come from a scan; the others are read from the history.
 /// </summary>
-internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision at)
+/// <param name="limit">The most rows that the caller takes.</param>
+internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision at, long limit)
 {
     /// <summary>They are in memory, without their values.</summary>
     private const int MaxKeys = 1_000_000;
@@ -21,11 +22,24 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
 
     public async IAsyncEnumerable<Row> ListAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        var keys = await FindKeysAsync(cancellation);
+        var (found, changed) = await FindKeysAsync(cancellation);
+        var keys = (options.Reverse ? found.Reverse() : found).Take((int)Math.Min(limit, int.MaxValue)).ToList();
+        await using var versions = new PastValues((KeyspaceHistory)keyspace.History, null, cancellation)
+            .ReadInOrderAsync([.. keys.Select(changed.GetValueOrDefault).OfType<UndoStep>()]).GetAsyncEnumerator(cancellation);
         await using var rows = keyspace.ScanAsync(options, cancellation).GetAsyncEnumerator(cancellation);
         var isRow = await rows.MoveNextAsync();
-        foreach (var key in options.Reverse ? keys.Reverse() : keys)
+        foreach (var key in keys)
         {
+            if (changed.ContainsKey(key))
+            {
+                if (await versions.MoveNextAsync() && versions.Current.Entry is { } version)
+                {
+                    yield return new(key, options.Read.WithLargeValues ? await version.LoadAsync(cancellation) : version);
+                }
+
+                continue;
+            }
+
             while (isRow && (options.Reverse ? key.CompareTo(rows.Current.Key) : rows.Current.Key.CompareTo(key)) < 0)
             {
                 isRow = await rows.MoveNextAsync();
@@ -42,7 +56,7 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
         }
     }
 
-    private async Task<SortedSet<Key>> FindKeysAsync(CancellationToken cancellation)
+    private async Task<(SortedSet<Key> All, Dictionary<Key, UndoStep> Changed)> FindKeysAsync(CancellationToken cancellation)
     {
         var keys = new SortedSet<Key>();
         await foreach (var row in keyspace.ScanKeysAsync(options with { WithMetadata = false }, cancellation))
@@ -56,11 +70,12 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
         // After the scan: so what was changed or deleted while it ran is in the plan.
         var plan = await KeyspaceHistory.PlanAsWrittenAsync(keyspace.History, options.Prefix, at, cancellation);
         Moment.ThrowIfFuture(plan);
-        keys.UnionWith(plan.Steps.Where(step => step.Version is not null).Select(step => step.Key).Where(IsAsked));
+        var changed = plan.Steps.Where(step => step.Version is not null && IsAsked(step.Key)).ToDictionary(step => step.Key);
+        keys.UnionWith(changed.Keys);
         Lost = [.. plan.Lost.Where(IsAsked)];
         LostPrefixes = plan.LostPrefixes;
         keys.ExceptWith(Lost);
-        return keys;
+        return (keys, changed);
     }
 
     private bool IsAsked(Key key) =>

@@ -159,6 +159,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 new(request.After), request.Limit)
             {
                 Time = request.HasTime ? new LogTime(request.Time) : null, Start = request.Start.ToPayload(),
+                TakesPages = request.TakesPages, Versions = request.Versions.ToPayload(),
             },
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
@@ -170,7 +171,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             Authors = answer.Authors.ToBytes(),
             From = answer.From.Value,
             Next = answer.Next.Value, End = (uint)answer.End, Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
-            SkewMs = (long)answer.Skew.TotalMilliseconds,
+            SkewMs = (long)answer.Skew.TotalMilliseconds, NextKey = answer.NextKey.ToBytes(),
         };
         if (answer.CompleteFrom is { } completeFrom)
         {

@@ -54,7 +54,7 @@ internal static class ScanCommand
                     var revision = await Moment.FindAsync(then, asked.History, run.Cancellation);
                     var staged = await StagedPast.FindBeforeCopyAsync(run.Client, asked.Name.Value, revision, run.Cancellation);
                     asked = staged?.Stable ?? asked;
-                    var past = new PastScan(asked, options with { PageSize = parsed.GetValue(pageSize), Read = read }, revision);
+                    var past = new PastScan(asked, options with { PageSize = parsed.GetValue(pageSize), Read = read }, revision, left);
                     await WriteAsync(past.ListAsync(run.Cancellation), left, parsed.GetValue(keysOnly)
                         ? row => Write(run, HeadOf(row, parsed.GetValue(metadata)))
                         : row => Write(run, row, parsed.GetValue(metadata)));

@@ -11,7 +11,8 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs undo</c></summary>
 internal static class UndoCommand
 {
-    private const int ReadsAtOnce = 16;
+    /// <summary>A larger undo is that of a data set, whose values are not searched for flags.</summary>
+    private const int MaxFlags = 1_000;
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -108,17 +109,13 @@ internal static class UndoCommand
         }
     }
 
-    /// <summary>Each value costs a request. An undo of more keys than one transaction takes is that of a data set.</summary>
     private static async Task ThrowIfSegmentIsLostAsync(Invocation run, WriteTarget target, StagedPast? staged, UndoPlan plan)
     {
         var (check, history) = (new SegmentCheck(), (KeyspaceHistory)target.Keyspace.History);
-        foreach (var part in plan.Steps.Count > Limits.MaxConditions ? [] : plan.Steps.Chunk(ReadsAtOnce))
+        var steps = plan.Steps.Count > MaxFlags ? [] : plan.Steps;
+        await foreach (var (step, entry) in new PastValues(history, staged, run.Cancellation).ReadInOrderAsync(steps))
         {
-            var entries = await Task.WhenAll(part.Select(step => history.ReadTargetAsync(step, staged, run.Cancellation).AsTask()));
-            foreach (var (step, entry) in part.Zip(entries))
-            {
-                _ = entry is null ? check.Delete(step.Key) : check.Put(step.Key, entry.Value.Span);
-            }
+            _ = entry is null ? check.Delete(step.Key) : check.Put(step.Key, entry.Value.Span);
         }
 
         await check.ThrowIfPartingAsync(run, target);

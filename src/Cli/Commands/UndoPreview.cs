@@ -11,8 +11,8 @@ namespace Quicksilver.Cli.Commands;
 /// <summary>Shows the steps of an undo with their values. Scripts read the list of keys, so text values go to standard error.</summary>
 internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast? staged)
 {
-    /// <summary>The values of each key cost requests. These are as many keys as one transaction can undo.</summary>
-    private const int MaxKeys = Limits.MaxConditions;
+    /// <summary>The keys whose values are shown. The present value of each costs a request.</summary>
+    private const int MaxKeys = 1_000;
 
     private const int MaxLines = 20, MaxLineLength = 300, ReadsAtOnce = 16;
 
@@ -23,9 +23,10 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
 
     public async Task WriteAsync(IReadOnlyList<UndoStep> steps)
     {
-        foreach (var part in steps.Take(MaxKeys).Chunk(ReadsAtOnce))
+        var earlier = new PastValues((KeyspaceHistory)target.Keyspace.History, staged, run.Cancellation);
+        await foreach (var part in earlier.ReadInOrderAsync([.. steps.Take(MaxKeys)]).Chunk(ReadsAtOnce))
         {
-            foreach (var (step, values) in part.Zip(await Task.WhenAll(part.Select(ReadAsync))))
+            foreach (var ((step, _), values) in part.Zip(await Task.WhenAll(part.Select(one => CompareAsync(one.Step, one.Entry)))))
             {
                 Write(step, values);
                 if (!run.Json)
@@ -54,10 +55,8 @@ internal sealed class UndoPreview(Invocation run, WriteTarget target, StagedPast
         }
     }
 
-    private async Task<KeyDifference> ReadAsync(UndoStep step)
+    private async Task<KeyDifference> CompareAsync(UndoStep step, Entry? after)
     {
-        var after = await ((KeyspaceHistory)target.Keyspace.History).ReadTargetAsync(step, staged, run.Cancellation);
-
         // The undo does not bring back a value whose time to live is over.
         after = after?.ExpiresAt <= TimeProvider.System.GetUtcNow() ? null : after;
 

@@ -57,6 +57,74 @@ internal sealed class KeyTimeline(List<KeyTimeline.Content> changes)
         return new(changes);
     }
 
+    /// <summary>Reads the timelines of many keys with a prefix back to a revision, and each record once for all of them.</summary>
+    /// <param name="heads">The rows that were read before this call. They count for the keys that have not changed since the revision.</param>
+    public static async Task<Dictionary<Key, KeyTimeline>> ReadManyAsync(
+        KeyspaceHistory history, ReadOnlyMemory<byte> prefix, Key[] sortedKeys, Revision from, Func<Key, Content?> heads,
+        CancellationToken cancellation)
+    {
+        var (contents, puts) = (sortedKeys.ToDictionary(key => key, _ => new List<Content>()), new List<UndoStep>());
+        void Note(Key key, Revision revision, bool isPut)
+        {
+            if (isPut)
+            {
+                puts.Add(new(key, revision, IsThere: true, revision));
+            }
+            else
+            {
+                contents[key].Add(new(revision, ContentHash.Absent));
+            }
+        }
+
+        void NoteAll(Revision revision, List<(Key Key, RowState State)> changes)
+        {
+            // Only the last change of a key in a transaction counts, and that comes first.
+            HashSet<Key> seen = [];
+            foreach (var (changed, state) in changes)
+            {
+                foreach (var key in state == RowState.PrefixDeleted ? DeletedPrefixes.Covered(sortedKeys, changed) : [changed])
+                {
+                    if (contents.ContainsKey(key) && seen.Add(key))
+                    {
+                        Note(key, revision, state == RowState.Found);
+                    }
+                }
+            }
+        }
+
+        if (sortedKeys.Length == 0)
+        {
+            return [];
+        }
+
+        var (plan, steps) = await new UndoPlanner(history, prefix, from) { Includes = contents.ContainsKey, OnNewer = NoteAll }
+            .ListChangedAsync(cancellation).ConfigureAwait(false);
+        var lost = plan.Lost.Concat(plan.LostPrefixes.SelectMany(deleted => DeletedPrefixes.Covered(sortedKeys, deleted))).ToHashSet();
+        foreach (var key in sortedKeys)
+        {
+            var step = steps.GetValueOrDefault(key);
+            if (step?.Version is { } version)
+            {
+                Note(key, version, isPut: true);
+            }
+            else if (step is null && heads(key) is { } head && head.Since <= from)
+            {
+                contents[key].Add(head);
+            }
+            else if (!lost.Contains(key))
+            {
+                Note(key, from, isPut: false);
+            }
+        }
+
+        await foreach (var (put, entry) in new PastValues(history, null, cancellation).ReadAsync(puts).ConfigureAwait(false))
+        {
+            contents[put.Key].Add(new(put.ChangedAt, RolloutClient.HashOf(entry)));
+        }
+
+        return contents.ToDictionary(one => one.Key, one => new KeyTimeline([.. one.Value.OrderBy(content => content.Since)]));
+    }
+
     private static bool IsWhole(HistoryAnswer answer) => answer.End is HistoryEnd.Asked or HistoryEnd.Keyspace;
 
     /// <summary>Null if it is not known.</summary>

@@ -190,10 +190,36 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
     /// <summary>One answer. What it has not looked at comes with the next one.</summary>
     internal ValueTask<HistoryAnswer> AskAsync(
         ReadOnlyMemory<byte> key, HistoryFlags flags, Revision? upTo, Revision after, int limit, CancellationToken cancellation, ReadOptions? options = null,
-        ReadOnlyMemory<byte> start = default) => keyspace.ReadAsync(
-        (found, node) => node.HistoryAsync(
-            found.Id, new(client.SessionState.RequirePast(options ?? ReadOptions.Session, upTo ?? after), new(key), flags, upTo, after, limit) { Start = new(start) }),
-        ReadOptions.Session, client.Requests.Begin(), cancellation);
+        ReadOnlyMemory<byte> start = default) =>
+        AskAsync(new HistoryRequest(default, new(key), flags, upTo, after, limit) { Start = new(start) }, options, cancellation);
+
+    /// <summary>Sends a request with the requirement of the session in place of its own.</summary>
+    internal ValueTask<HistoryAnswer> AskAsync(HistoryRequest request, ReadOptions? options, CancellationToken cancellation) =>
+        keyspace.ReadAsync(
+            (found, node) => node.HistoryAsync(found.Id, request with
+            {
+                Requirement = client.SessionState.RequirePast(options ?? ReadOptions.Session, request.UpTo ?? request.After),
+            }),
+            ReadOptions.Session, client.Requests.Begin(), cancellation);
+
+    /// <summary>
+    /// All answers about a prefix, up to the first whose end is not <see cref="HistoryEnd.More"/>. The changes of a bulk transaction may be
+    /// in several answers.
+    /// </summary>
+    /// <param name="options">For the first request, which fixes the newest revision.</param>
+    internal async IAsyncEnumerable<HistoryAnswer> ListChangesAsync(
+        ReadOnlyMemory<byte> prefix, HistoryFlags flags, Revision? upTo, Revision after, int limit,
+        [EnumeratorCancellation] CancellationToken cancellation, ReadOptions? options = null)
+    {
+        var request = new HistoryRequest(default, new(prefix), flags, upTo, after, limit) { TakesPages = true };
+        HistoryAnswer answer;
+        do
+        {
+            yield return answer = await AskAsync(request, options, cancellation).ConfigureAwait(false);
+            (request, options) = (request with { UpTo = answer.Next, Start = answer.NextKey }, null);
+        }
+        while (answer.End == HistoryEnd.More);
+    }
 
     /// <summary>The versions of one key.</summary>
     internal List<KeyVersion> Unpack(HistoryAnswer answer)

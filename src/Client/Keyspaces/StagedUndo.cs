@@ -10,7 +10,7 @@ namespace Quicksilver.Client;
 internal sealed class StagedUndo(
     IQuicksilverClient client, StagedPast past, ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation)
 {
-    private const int KeysPerRead = 100, ReadsAtOnce = 16;
+    private const int KeysPerRead = 100;
 
     private static readonly ReadOptions s_read = ReadOptions.Session with { WithLargeValues = false };
 
@@ -44,8 +44,16 @@ internal sealed class StagedUndo(
         var present = await ReadHeadsAsync(past.Next, keys.Except(written.Keys)).ConfigureAwait(false);
         var lost = served.Lost.ToHashSet();
 
+        // Only these keys need their contents: to find when a write arrived, or that a change was only a renewal.
+        Key[] traced = [.. keys.Where(key => passed.ContainsKey(key)
+            && (unsettled.Contains(key) ? isWrite : !isWrite && present.GetValueOrDefault(key) is { Expires: true }))];
+        var inStable = await KeyTimeline.ReadManyAsync(Stable, prefix, traced, to, static _ => null, cancellation).ConfigureAwait(false);
+        var inNext = await KeyTimeline.ReadManyAsync(
+            Next, prefix, isWrite ? traced : [], to, key => present.GetValueOrDefault(key) is { } head ? new(head.Revision, head.Hash) : null,
+            cancellation).ConfigureAwait(false);
+
         // Returns null for a key whose former state is not known.
-        async Task<UndoStep?> PlanKeyAsync(Key key)
+        UndoStep? PlanKey(Key key)
         {
             var head = present.GetValueOrDefault(key);
             var step = written.GetValueOrDefault(key) ?? new(key, head?.Revision ?? past.Since, head is not null, null);
@@ -56,13 +64,14 @@ internal sealed class StagedUndo(
                 return isLost ? null : step with { Version = row?.Revision };
             }
 
-            if (!unsettled.Contains(key) && (isWrite || await IsOnlyRenewedAsync(key, head).ConfigureAwait(false)))
+            // The hub renews a key in the stable copy when it is due. An undo of that would delete a key that is unchanged.
+            if (!unsettled.Contains(key) && (isWrite || (head is { Expires: true } && inStable[key].At(to)?.Hash == head.Hash)))
             {
                 // Such a step does nothing, and is left out of the plan.
                 return step with { IsThere = false, Version = null };
             }
 
-            if (isWrite && await FindArrivalAsync(key).ConfigureAwait(false) is { } arrival)
+            if (isWrite && FindArrival(inNext[key], inStable[key]) is { } arrival)
             {
                 return step with { Version = arrival.Hash == ContentHash.Absent ? null : arrival.Since };
             }
@@ -70,12 +79,7 @@ internal sealed class StagedUndo(
             return lost.Contains(key) ? null : step with { Version = change.Version };
         }
 
-        List<UndoStep?> steps = [];
-        foreach (var part in keys.Chunk(ReadsAtOnce))
-        {
-            steps.AddRange(await Task.WhenAll(part.Select(PlanKeyAsync)).ConfigureAwait(false));
-        }
-
+        var steps = keys.ConvertAll(PlanKey);
         return served with
         {
             Seen = own.Seen,
@@ -92,7 +96,8 @@ internal sealed class StagedUndo(
         }
 
         const HistoryFlags Flags = HistoryFlags.Prefix | HistoryFlags.KeysOnly;
-        var answer = await Next.AskAsync(prefix, Flags, to, new(to.Value - 1), 1, cancellation).ConfigureAwait(false);
+        var answer = await Next.ListChangesAsync(prefix, Flags, to, new(to.Value - 1), 1, cancellation).FirstAsync(cancellation)
+            .ConfigureAwait(false);
         return answer.Changes.Length > 0 && !await past.WasFillingAsync(to, cancellation).ConfigureAwait(false);
     }
 
@@ -115,11 +120,11 @@ internal sealed class StagedUndo(
         var copies = new RolloutClient(client) { Prefix = prefix };
         await foreach (var difference in copies.CompareAsync(Stable.Name.Value, Next.Name.Value, cancellation).ConfigureAwait(false))
         {
-            if (keys.Add(difference.Key) && keys.Count > Limits.MaxPrefixRows)
+            if (keys.Add(difference.Key) && keys.Count > UndoPlanner.MaxPlannedKeys)
             {
                 throw new QuicksilverException(
                     QuicksilverErrorCode.InvalidRequest,
-                    $"More than {Limits.MaxPrefixRows} keys differ from the stable copy: too many to undo at once. "
+                    $"More than {UndoPlanner.MaxPlannedKeys} keys differ from the stable copy: too many to undo at once. "
                     + $"Undo longer prefixes, or run 'qs rollout discard {past.Name}'.");
             }
         }
@@ -144,20 +149,7 @@ internal sealed class StagedUndo(
         return heads;
     }
 
-    /// <summary>The hub renews a key in the stable copy when it is due. An undo of that would delete a key that is unchanged.</summary>
-    private async Task<bool> IsOnlyRenewedAsync(Key key, Head? head) => head is { Expires: true }
-        && (await KeyTimeline.ReadAsync(past.Stable, key, to, int.MaxValue, cancellation).ConfigureAwait(false)).At(to)?.Hash == head.Hash;
-
     /// <summary>When the stable copy got what writers had made of a key at the revision; null if it is not known to have got it.</summary>
-    private async Task<KeyTimeline.Content?> FindArrivalAsync(Key key)
-    {
-        var next = await KeyTimeline.ReadAsync(past.Next, key, to, int.MaxValue, cancellation).ConfigureAwait(false);
-        if (next.At(to) is not { Hash: var hash })
-        {
-            return null;
-        }
-
-        var stable = await KeyTimeline.ReadAsync(past.Stable, key, to, int.MaxValue, cancellation).ConfigureAwait(false);
-        return stable.Find(hash, to, next.FindRepeat(to, hash));
-    }
+    private KeyTimeline.Content? FindArrival(KeyTimeline next, KeyTimeline stable) =>
+        next.At(to) is { Hash: var hash } ? stable.Find(hash, to, next.FindRepeat(to, hash)) : null;
 }

@@ -10,6 +10,9 @@ namespace Quicksilver.Client;
 /// </summary>
 internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> prefix, Revision to)
 {
+    /// <summary>The keys of a plan are in memory, without their values.</summary>
+    public const int MaxPlannedKeys = 1_000_000;
+
     private const int PageSize = 1_000;
 
     /// <summary>How often the answers may come from a hub member with a longer log than the one before.</summary>
@@ -24,8 +27,8 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
     /// <summary>Deleted at or before the revision: changes that are older than that say nothing of keys with such a prefix.</summary>
     private readonly DeletedPrefixes _closed = new();
 
-    /// <summary>Keys that changed after the revision, in order.</summary>
-    private Key[] _changedKeys = [];
+    /// <summary>Keys that changed after the revision, in order. Null until an older deletion of a prefix needs them.</summary>
+    private Key[]? _changedKeys;
 
     /// <summary>Prefixes that were deleted after the revision, in order.</summary>
     private Key[] _deletedPrefixes = [];
@@ -39,7 +42,10 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
     /// <summary>Selects the keys of the plan among those with the prefix.</summary>
     public Func<Key, bool> Includes { get; init; } = static _ => true;
 
-    public int MaxKeys { get; init; } = Limits.MaxPrefixRows;
+    public int MaxKeys { get; init; } = MaxPlannedKeys;
+
+    /// <summary>Gets all changes after the revision, as from <see cref="Unpack"/>.</summary>
+    public Action<Revision, List<(Key Key, RowState State)>>? OnNewer { get; init; }
 
     private sealed record Touched(Revision At, bool IsThere)
     {
@@ -67,7 +73,6 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
 
         var (end, oldest) = (HistoryEnd.Asked, after.Oldest);
         _left = _touched.Count;
-        _changedKeys = [.. _touched.Keys.Order()];
         _deletedPrefixes = [.. _deleted.Prefixes.Order()];
         _open = [.. _deletedPrefixes];
         if (!IsDone())
@@ -144,20 +149,23 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
     private async ValueTask<(Revision From, HistoryEnd End, Revision Oldest, Revision? CompleteFrom)> ReadAsync(
         Revision? upTo, Revision after, Action<Revision, List<(Key Key, RowState State)>> take, Func<bool> isEnough, CancellationToken cancellation)
     {
-        for (Revision? from = null; ;)
-        {
-            // Only the hub knows what is the newest.
-            var answer = await history.AskAsync(
-                prefix, HistoryFlags.Prefix | HistoryFlags.KeysOnly, upTo, after, PageSize, cancellation, upTo is null ? ReadOptions.Linearizable : null).ConfigureAwait(false);
-            from ??= answer.From;
-            Unpack(answer.Changes, take);
-            if (answer.End != HistoryEnd.More || isEnough())
-            {
-                return (from.Value, answer.End, answer.Oldest, answer.CompleteFrom);
-            }
+        const HistoryFlags Flags = HistoryFlags.Prefix | HistoryFlags.KeysOnly;
+        Revision? from = null;
+        HistoryAnswer? last = null;
 
-            upTo = answer.Next;
+        // Only the hub knows what is the newest.
+        var answers = history.ListChangesAsync(prefix, Flags, upTo, after, PageSize, cancellation, upTo is null ? ReadOptions.Linearizable : null);
+        await foreach (var answer in answers.ConfigureAwait(false))
+        {
+            (from, last) = (from ?? answer.From, answer);
+            Unpack(answer.Changes, take);
+            if (isEnough())
+            {
+                break;
+            }
         }
+
+        return (from!.Value, last!.End, last.Oldest, last.CompleteFrom);
     }
 
     /// <summary>Hands over the changes of each revision, the last of them first.</summary>
@@ -182,6 +190,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
 
     private void TakeNewer(Revision revision, List<(Key Key, RowState State)> changes)
     {
+        OnNewer?.Invoke(revision, changes);
         foreach (var (key, state) in changes)
         {
             if (state == RowState.PrefixDeleted)
@@ -239,7 +248,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             return;
         }
 
-        foreach (var key in DeletedPrefixes.Covered(_changedKeys, prefix))
+        foreach (var key in DeletedPrefixes.Covered(_changedKeys ??= [.. _touched.Keys.Order()], prefix))
         {
             if (_touched[key] is { IsKnown: false } change)
             {

@@ -163,7 +163,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         var message = new HistoryRequest
         {
             Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Key = request.Key.ToBytes(), Flags = (uint)request.Flags, After = request.After.Value, Limit = request.Limit,
-            Start = request.Start.ToBytes(),
+            Start = request.Start.ToBytes(), TakesPages = request.TakesPages, Versions = request.Versions.ToBytes(),
         };
         if (request.UpTo is { } upTo)
         {
@@ -181,6 +181,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem())
         {
             CompleteFrom = answer.HasCompleteFrom ? new Revision(answer.CompleteFrom) : null,
+            NextKey = answer.NextKey.ToPayload(),
             Skew = TimeSpan.FromMilliseconds(answer.SkewMs),
         };
     }

@@ -91,7 +91,7 @@ internal sealed class StagedReads(
         {
             // If the record is older than the log or the caller's rights, the rows that it has put still name it.
             keys = past.Changes.Length > 0
-                ? Unpack(next, past)
+                ? await ReadWrittenAsync(next, past).ConfigureAwait(false)
                 : await ReadPendingAsync(source, prefix, entry => entry?.Revision == revision).ConfigureAwait(false);
         }
 
@@ -99,6 +99,24 @@ internal sealed class StagedReads(
         {
             var below = implied.Length > prefix.Length ? implied : prefix;
             keys.AddRange(await ReadPendingAsync(source, below, _ => true).ConfigureAwait(false));
+        }
+
+        return keys;
+    }
+
+    /// <summary>All keys of the revision of an answer. Those of a bulk transaction come in pages.</summary>
+    private async Task<List<StagedKey>> ReadWrittenAsync(KeyspaceClient next, HistoryAnswer answer)
+    {
+        var (keys, revision) = (Unpack(next, answer), answer.From);
+        while (answer.NextKey.Length > 0)
+        {
+            answer = await ReadPastAsync(next, prefix, HistoryFlags.Prefix, new(revision.Value - 1), revision, answer.NextKey).ConfigureAwait(false);
+            if (answer.Changes.Length == 0)
+            {
+                return await ReadPendingAsync(next.Client, prefix, entry => entry?.Revision == revision).ConfigureAwait(false);
+            }
+
+            keys.AddRange(Unpack(next, answer));
         }
 
         return keys;
@@ -213,10 +231,12 @@ internal sealed class StagedReads(
 
     /// <summary>Reads the last change after one revision and up to another.</summary>
     private ValueTask<HistoryAnswer> ReadPastAsync(
-        KeyspaceClient keyspace, ReadOnlyMemory<byte> key, HistoryFlags flags, Revision after, Revision? upTo) => keyspace.ReadAsync(
-        (found, node) => node.HistoryAsync(
-            found.Id, new(keyspace.Client.SessionState.Require(s_read), new(key), flags, upTo, after, Limit: 1)),
-        s_read, keyspace.Client.Requests.Begin(), stop);
+        KeyspaceClient keyspace, ReadOnlyMemory<byte> key, HistoryFlags flags, Revision after, Revision? upTo, Payload start = default) =>
+        keyspace.ReadAsync(
+            (found, node) => node.HistoryAsync(
+                found.Id,
+                new(keyspace.Client.SessionState.Require(s_read), new(key), flags, upTo, after, Limit: 1) { TakesPages = true, Start = start }),
+            s_read, keyspace.Client.Requests.Begin(), stop);
 
     private static bool IsEmpty(HistoryAnswer answer) => answer is { Changes.Length: 0, End: HistoryEnd.Asked or HistoryEnd.Keyspace };
 }

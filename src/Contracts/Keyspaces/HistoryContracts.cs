@@ -29,6 +29,12 @@ public enum HistoryFlags : byte
     /// <see cref="HistoryRequest.UpTo"/> is the revision of the deletion; null for the last one.
     /// </summary>
     DeletedKeyspace = 16,
+
+    /// <summary>
+    /// Instead of changes: the values of <see cref="HistoryRequest.Versions"/>, with the first of their keys as the key. The answer has
+    /// one change for each of the first versions, which is absent if the version is not retained. Nodes of 0.7 reject this flag.
+    /// </summary>
+    Versions = 32,
 }
 
 /// <summary>Why an answer has no earlier changes. On the wire: explicit numbers, append-only.</summary>
@@ -69,8 +75,14 @@ public sealed record HistoryRequest(
     /// <summary>Instead of <see cref="UpTo"/>: up to the last revision that was committed at or before this time.</summary>
     [Id(6)] public LogTime? Time { get; init; }
 
-    /// <summary>For answers in key order: the first key that is wanted.</summary>
+    /// <summary>For answers in key order, and for a bulk transaction at <see cref="UpTo"/>: the first key that is wanted.</summary>
     [Id(7)] public Payload Start { get; init; }
+
+    /// <summary>True if the caller continues at <see cref="HistoryAnswer.NextKey"/>. Others never get a part of a revision.</summary>
+    [Id(8)] public bool TakesPages { get; init; }
+
+    /// <summary>With <see cref="HistoryFlags.Versions"/>: a revision and a key for each wanted version, in ascending order.</summary>
+    [Id(9)] public Payload Versions { get; init; }
 }
 
 /// <param name="Changes">As in a <see cref="WatchAnswer"/>, but the newest first. Of one key there is one change for each revision.</param>
@@ -96,6 +108,11 @@ public sealed record HistoryAnswer(
     /// not known of any revision.
     /// </summary>
     [Id(9)] public Revision? CompleteFrom { get; init; }
+
+    /// <summary>
+    /// Not empty if the answer ends within the bulk transaction at <see cref="Next"/>: the <see cref="HistoryRequest.Start"/> of its rest.
+    /// </summary>
+    [Id(10)] public Payload NextKey { get; init; }
 
     /// <summary>What was added to <see cref="HistoryRequest.Time"/>, because the hub's time was that far ahead of its wall clock.</summary>
     [Id(20)] public TimeSpan Skew { get; init; }

@@ -8,29 +8,25 @@ namespace Quicksilver.Dashboard;
 /// <param name="Warnings">Those of <see cref="SegmentCheck"/>.</param>
 internal sealed record UndoEffects(List<UndoStep> Steps, List<string> Warnings)
 {
-    /// <summary>Each value costs a request. A larger change is that of a data set, and its further values are not read.</summary>
+    /// <summary>A larger change is that of a data set, and its preview does not read the further values.</summary>
     private const int MaxValues = 2_000;
-
-    private const int ReadsAtOnce = 10;
 
     public static async Task<UndoEffects> ReadAsync(
         LoggedClient client, string keyspace, List<UndoStep> steps, DateTimeOffset now, CancellationToken cancellation)
     {
         var (history, check) = (client.HistoryOf(keyspace), new SegmentCheck());
         HashSet<UndoStep> expired = [];
-        foreach (var part in steps.Where(step => step.Version is not null).Take(MaxValues).Chunk(ReadsAtOnce))
+        var values = new PastValues(history, null, cancellation)
+            .ReadInOrderAsync([.. steps.Where(step => step.Version is not null).Take(MaxValues)]);
+        await foreach (var (step, entry) in values.ConfigureAwait(false))
         {
-            var reads = part.Select(step => history.ReadTargetAsync(step, null, cancellation).AsTask());
-            foreach (var (step, entry) in part.Zip(await Task.WhenAll(reads).ConfigureAwait(false)))
+            if (entry!.ExpiresAt <= now)
             {
-                if (entry!.ExpiresAt <= now)
-                {
-                    expired.Add(step);
-                }
-                else
-                {
-                    check.Put(step.Key, entry.Value.Span, replaces: step.IsThere);
-                }
+                expired.Add(step);
+            }
+            else
+            {
+                check.Put(step.Key, entry.Value.Span, replaces: step.IsThere);
             }
         }
 

@@ -243,6 +243,11 @@ internal sealed class AccessGate(NodeContext node)
     {
         var reads = who.For(AccessRight.Read, keyspace);
         var key = asked.Request.Key.Span;
+        if ((asked.Request.Flags & HistoryFlags.Versions) != 0)
+        {
+            return VersionBlock.Read(asked.Request.Versions)?.TrueForAll(version => reads.Include(version.Key.Span)) == true;
+        }
+
         return asked.Request.Limit == 0 ? who.Sees(keyspace)
             : reads.Include(key) || (ValueKeys.TryReadValue(key, out var value) && MayReadParts(reads, asked.View, asked.Keyspace, value) == true);
     }

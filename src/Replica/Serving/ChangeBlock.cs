@@ -92,10 +92,11 @@ internal static class ChangeBlock
             : new(row.Revision, expiresAt, default, default));
     }
 
-    private static long ElsewhereBytes(in MutationView mutation, bool withValues) =>
+    public static long ElsewhereBytes(in MutationView mutation, bool withValues) =>
         withValues && mutation.Kind == MutationKind.PutReference ? ValueReference.Read(mutation.Value).LengthBytes : 0;
 
-    private static void Pack(
+    /// <summary>Packs one change, without the head of its revision.</summary>
+    public static void Pack(
         View view, in RecordHeader header, in MutationView mutation, ReadOnlySpan<byte> key, bool withValues, ByteWriter changes)
     {
         changes.WriteBytes(key);

@@ -22,6 +22,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 {
     private const HistoryFlags InKeyOrder = HistoryFlags.Kept | HistoryFlags.DeletedKeyspace;
 
+    private const HistoryFlags OfVersions = HistoryFlags.Versions | HistoryFlags.ValuesOnly;
+
     private const string SkewedTime =
         "The hub's time has differed from the wall clock since then, so it is not known which revision is meant. Name a revision instead";
 
@@ -71,6 +73,13 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
     private static string? ProblemOf(HistoryRequest request)
     {
         var isPrefix = (request.Flags & HistoryFlags.Prefix) != 0;
+        if (request.Flags == OfVersions)
+        {
+            return VersionBlock.Read(request.Versions) is [.., var last] && last.Revision == request.UpTo
+                ? null
+                : $"The request must name 1 to {VersionBlock.MaxVersions} versions in ascending order, up to its revision.";
+        }
+
         return (request.Flags & ~(HistoryFlags.Prefix | HistoryFlags.KeysOnly | HistoryFlags.ValuesOnly | InKeyOrder)) != 0 ? $"The request has flags {(byte)request.Flags}, which this node does not all support."
             : request.Key.Length > Limits.MaxKeyBytes || (request.Key.Length == 0 && !isPrefix) ? $"The key has {request.Key.Length} bytes; it must have 1 to {Limits.MaxKeyBytes}."
             : (request.Flags & HistoryFlags.Kept) != 0 && (!isPrefix || request.Limit == 0) ? "Kept rows are listed by prefix, at least one at a time."
@@ -105,6 +114,11 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         if (request.UpTo > view.Position.Revision)
         {
             return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), node.PauseProblem);
+        }
+
+        if (request.Flags == OfVersions)
+        {
+            return ReadVersions(view, keyspace, request);
         }
 
         // What was before may be what he was not to read.
@@ -151,6 +165,17 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         }
 
         return search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
+    }
+
+    private HistoryAnswer ReadVersions(View view, KeyspaceId keyspace, HistoryRequest request)
+    {
+        var reader = new VersionReader(view, keyspace, prefix => request.Requirement.OnBehalf is { } principal
+            ? _access.PastReadableSince(view, principal, keyspace, prefix.Span)
+            : Revision.None);
+        reader.Read(VersionBlock.Read(request.Versions)!, Math.Min(options.MaxRecords, VersionBlock.MaxRevisions));
+        return reader.LacksAny && node.Role != NodeRole.Hub ? TooOld(view) : new(
+            ReadStatus.Ok, node.Answer(view.Progress), new(reader.Changes.WrittenMemory), default, default, default, HistoryEnd.Asked,
+            view.Progress.Oldest, null);
     }
 
     /// <summary>The last revision that was committed at or before a time; null where another node may know better.</summary>

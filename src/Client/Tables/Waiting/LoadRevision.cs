@@ -46,8 +46,8 @@ internal sealed class LoadRevision(KeyspaceClient keyspace, byte[] prefix, Watch
         var (floor, upTo) = (await FindFloorAsync(node).ConfigureAwait(false), loaded.Position.Revision);
         for (var page = 0; page < MaxPages; page++)
         {
-            var answer = await node.HistoryAsync(loaded.Keyspace, new(_requirement, new(prefix), Flags, upTo, floor, Limit: 1))
-                .ConfigureAwait(false);
+            var request = new HistoryRequest(_requirement, new(prefix), Flags, upTo, floor, Limit: 1) { TakesPages = true };
+            var answer = await node.HistoryAsync(loaded.Keyspace, request).ConfigureAwait(false);
             if (answer.Status != ReadStatus.Ok || answer.Context.Position.History != loaded.Position.History)
             {
                 return null;
