@@ -85,6 +85,7 @@ public interface IKeyspace
 
     /// <summary>
     /// Reads rows in ascending or descending key order, page by page. Each page is from one revision, which is never older than that of the page before.
+    /// The rows have all changes of a bulk transaction or none. If that needs a state that the nodes no longer keep, it fails with TooOld.
     /// </summary>
     IAsyncEnumerable<Row> ScanAsync(ScanOptions? options = null, CancellationToken cancellation = default);
 
@@ -104,6 +105,7 @@ public interface IKeyspace
     /// <summary>
     /// Reads one page of rows, for callers that store the cursor. Pass the cursor of the previous page, or an empty one for the first page. A cursor
     /// works at any node of the cluster, for a scan with the same keyspace, prefix, start, end and direction; else the call fails with InvalidRequest.
+    /// Some minutes after a bulk transaction, an earlier cursor may fail with TooOld. Start with the first page then.
     /// </summary>
     ValueTask<ScanPage<Row>> ScanPageAsync(ScanOptions options, ReadOnlyMemory<byte> cursor, CancellationToken cancellation = default);
 
