@@ -273,6 +273,12 @@ public sealed record WriteOptions
     /// <summary>As <see cref="CommandOptions.KeepExpiry"/>.</summary>
     [field: NonSerialized] internal bool KeepsExpiry { get; init; }
 
+    /// <summary>Set if the write is one of the batches of a change.</summary>
+    [field: NonSerialized] internal BatchId? Batch { get; init; }
+
+    /// <summary>Hears how many changes of a bulk transaction are uploaded. It is called from any thread.</summary>
+    [field: NonSerialized] internal Action<long>? OnUploaded { get; init; }
+
     /// <summary>Put: only if the key does not exist.</summary>
     [Id(1)] public bool IfAbsent { get; init; }
 
@@ -303,7 +309,7 @@ public sealed record WriteOptions
     [Id(6)] public OperationId? OperationId { get; init; }
 
     /// <summary>
-    /// How long this write may take, 1 ms to 24 hours; for a large value, each part of it and then the write itself. Null, the default:
+    /// How long this write may take, 1 ms to 24 hours; for a write in parts, each part and then the commit. Null, the default:
     /// <see cref="QuicksilverClientOptions.Deadline"/>. A write without a certain outcome by then throws an exception that says whether it may have happened.
     /// </summary>
     [Id(7)] public TimeSpan? Deadline { get; init; }

@@ -27,8 +27,23 @@ public static class Limits
     /// <summary>Longest time to live of a key. Longer than that is for ever.</summary>
     public static readonly TimeSpan MaxTimeToLive = TimeSpan.FromDays(3_650);
 
-    /// <summary>Most mutations of one transaction.</summary>
+    /// <summary>Most mutations of an ordinary transaction. The client sends a larger one as a bulk transaction.</summary>
     public const int MaxMutations = 10_000;
+
+    /// <summary>Most mutations of a bulk transaction.</summary>
+    public const int MaxBulkMutations = 250_000;
+
+    /// <summary>Most bytes of the keys, values and metadata of a bulk transaction.</summary>
+    public const int MaxBulkBytes = 100 * 1024 * 1024;
+
+    /// <summary>Most bytes of all parts of a bulk transaction, with their conditions and what the format adds.</summary>
+    internal const int MaxUploadBytes = 160 * 1024 * 1024;
+
+    /// <summary>Most parts of a bulk transaction, enough for parts of <see cref="MinPartBytes"/>. Their first keys fit a record.</summary>
+    internal const int MaxBulkParts = 3_072;
+
+    /// <summary>Largest part of a bulk transaction, bytes: a part of the usual size, and one largest mutation.</summary>
+    internal const int MaxBulkPartBytes = 2 * 1024 * 1024;
 
     /// <summary>Most conditions of one transaction.</summary>
     public const int MaxConditions = 1_000;
@@ -136,6 +151,9 @@ public static class Limits
     /// refused by its guard, others as overloaded: apply must end in bounded time whatever is asked.
     /// </summary>
     internal const int MaxGuardWork = 3_000_000;
+
+    /// <summary>The same for the commit of a bulk transaction, which compares all of its keys with the stored rows.</summary>
+    internal const int MaxBulkGuardWork = 8_000_000;
 
     /// <summary>Steps for a row that a guard looks at, once more for each <see cref="PrefixRowBytes"/> of its value.</summary>
     internal const int GuardRowCost = 10;

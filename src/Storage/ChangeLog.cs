@@ -31,6 +31,7 @@ public static class ChangeLog
 
             chain = CheckedChain(bytes, next, chain);
             destination.WriteBytes(bytes);
+            maxBytes = RecordFormat.IsBulk(bytes) ? 0 : maxBytes;
             next = next.Next;
         }
 

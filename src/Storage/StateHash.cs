@@ -112,16 +112,16 @@ public static class StateHash
         for (var more = cursor.Seek(pinned.Position.Revision.Next); more && cursor.Revision <= at; more = cursor.Next())
         {
             cancellation.ThrowIfCancellationRequested();
-            if (bytes > most)
+            var record = RecordView.Parse(cursor.Record);
+            bytes += record.IsBulk ? BulkManifest.Read(record.Manifest).Bytes : 0;
+            if (bytes > most || !log.HasChangesOf(record))
             {
                 throw new InvalidOperationException($"More than {most} bytes of changes lie between the pinned revision {pinned.Position.Revision} and {at}. Run 'qs verify' again.");
             }
 
-            var record = RecordView.Parse(cursor.Record);
-            var reader = new ByteReader(record.MutationBytes);
-            for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+            using var changes = new MutationCursor(log, record, withHidden: true);
+            while (changes.Next(out var mutation))
             {
-                var mutation = MutationFormat.Read(ref reader);
                 bytes += mutation.Key.Length + mutation.Metadata.Length + mutation.Value.Length + RowOverhead;
                 if (mutation.Kind == MutationKind.DropKeyspace)
                 {

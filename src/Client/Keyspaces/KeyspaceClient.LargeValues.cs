@@ -48,7 +48,8 @@ internal sealed partial class KeyspaceClient
 
     /// <summary>A transaction with values that are too long for it: they are uploaded before, and it refers to them.</summary>
     private async ValueTask<CommitResult> CommitLargeAsync(
-        string operation, IReadOnlyCollection<Condition> conditions, Mutation[] mutations, WriteOptions? options, CancellationToken cancellation)
+        string operation, IReadOnlyCollection<Condition> conditions, Mutation[] mutations, WriteOptions? options, CancellationToken cancellation,
+        string? ifUnknown = null)
     {
         using var span = StartSpan(operation);
         try
@@ -56,21 +57,28 @@ internal sealed partial class KeyspaceClient
             // What is wrong with the transaction is found out before any value is sent.
             var id = NewValueId(options);
             Encode(conditions, [.. mutations.Select(mutation => IsLarge(mutation) ? Refer(mutation, new(id, mutation.Value.Length, Limits.DefaultPartBytes, default)) : mutation)], options, id);
-            for (var i = 0; i < mutations.Length; i++)
-            {
-                if (IsLarge(mutations[i]))
-                {
-                    var reference = await FindOrUploadAsync(
-                        mutations[i].Key, new(id.High, id.Low + (ulong)i), new MemoryParts(mutations[i].Value, Limits.DefaultPartBytes), options, cancellation).ConfigureAwait(false);
-                    mutations[i] = Refer(mutations[i], reference);
-                }
-            }
-
-            return await client.Commits.CommitAsync(operation, Encode(conditions, mutations, options, id), options, cancellation).ConfigureAwait(false);
+            await UploadLargeValuesAsync(mutations, id, options, cancellation).ConfigureAwait(false);
+            var command = Encode(conditions, mutations, options, id, ifUnknown);
+            return await client.Commits.CommitAsync(operation, command, options, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (span.Fails(e))
         {
             throw;
+        }
+    }
+
+    /// <summary>Uploads the large values, and replaces their puts by references.</summary>
+    /// <param name="id">The values have this ID and those after it.</param>
+    internal async ValueTask UploadLargeValuesAsync(Mutation[] mutations, ValueId id, WriteOptions? options, CancellationToken cancellation)
+    {
+        for (var i = 0; i < mutations.Length; i++)
+        {
+            if (IsLarge(mutations[i]))
+            {
+                var (valueId, parts) = (id with { Low = id.Low + (ulong)i }, new MemoryParts(mutations[i].Value, Limits.DefaultPartBytes));
+                var reference = await FindOrUploadAsync(mutations[i].Key, valueId, parts, options, cancellation).ConfigureAwait(false);
+                mutations[i] = Refer(mutations[i], reference);
+            }
         }
     }
 
@@ -96,7 +104,7 @@ internal sealed partial class KeyspaceClient
     /// The random bytes of the operation id, which so is known before its time is. A write that is tried again with its operation id, also by another process that
     /// has the value from a stream, then uploads the same parts and commits the same bytes.
     /// </summary>
-    private static ValueId NewValueId(WriteOptions? options) => options?.OperationId is { } known ? new(known.RandomHigh, known.RandomLow) : ValueId.New();
+    internal static ValueId NewValueId(WriteOptions? options) => options?.OperationId is { } known ? new(known.RandomHigh, known.RandomLow) : ValueId.New();
 
     /// <summary>Sends a value, unless the key has the same one and writes that change nothing are to be skipped.</summary>
     private async ValueTask<ValueReference> FindOrUploadAsync(Key key, ValueId id, IPartSource source, WriteOptions? options, CancellationToken cancellation) =>

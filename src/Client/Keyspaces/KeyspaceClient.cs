@@ -230,27 +230,6 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         _ => [],
     };
 
-    /// <inheritdoc/>
-    public ValueTask<CommitResult> CommitAsync(
-        IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, WriteOptions? options, CancellationToken cancellation)
-    {
-        ArgumentNullException.ThrowIfNull(conditions);
-        ArgumentNullException.ThrowIfNull(mutations);
-        options?.ThrowIfUnusable(WriteKind.Commit, nameof(options));
-        return EncodeAndCommitAsync();
-
-        // What is wrong inside of a transaction is for whoever awaits it.
-        async ValueTask<CommitResult> EncodeAndCommitAsync() => mutations.Any(IsLarge)
-            ? await CommitLargeAsync(Traces.Commit, conditions, [.. mutations], options, cancellation).ConfigureAwait(false)
-            : await client.Commits.CommitAsync(Traces.Commit, Encode(conditions, mutations, options), options, cancellation).ConfigureAwait(false);
-    }
-
-    /// <summary>Commits a transaction whose large values are uploaded already, for a caller who cannot name its operation id again.</summary>
-    /// <param name="ifUnknown">What he can do where the outcome is not known.</param>
-    internal ValueTask<CommitResult> CommitAsync(
-        IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, WriteOptions options, string ifUnknown, CancellationToken cancellation) =>
-        client.Commits.CommitAsync(Traces.Commit, Encode(conditions, mutations, options, ifUnknown: ifUnknown), options, cancellation);
-
     /// <summary>Throws <see cref="ArgumentException"/> where it is no transaction: its caller hears so whatever the cluster does.</summary>
     /// <param name="id">Of its first large value; null where it has none.</param>
     /// <param name="ifUnknown">As <see cref="WriteCommand.IfUnknown"/>.</param>
@@ -258,10 +237,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, WriteOptions? options, ValueId? id = null, string? ifUnknown = null)
     {
         var bytes = new ByteWriter();
-        CommandWriter.WriteTransaction(
-            bytes, default, default, conditions, mutations,
-            (options?.SkipUnchanged == true ? CommandOptions.SkipUnchanged : CommandOptions.None) | (options?.OverrideGuard == true ? CommandOptions.OverrideGuard : CommandOptions.None)
-            | (options?.KeepsExpiry == true ? CommandOptions.KeepExpiry : CommandOptions.None));
+        CommandWriter.WriteTransaction(bytes, default, default, conditions, mutations, FlagsOf(options));
         return new(name.Value, bytes, this, mutations.First().Key)
         {
             Random = id, IfUnknown = ifUnknown, OnlyIn = options?.IfHistory ?? default, HasOneKey = mutations.Count == 1,

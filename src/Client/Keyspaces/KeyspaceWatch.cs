@@ -202,6 +202,13 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 Learn(answer.Context, answer.To);
             }
 
+            // A node's own watches have a limit on what they read, and end with TooOld.
+            List<WatchEvent.Changed>? events = null;
+            if (answer.Rest.Length > 0 && client.MaxReadBytes >= Limits.MaxBulkBytes)
+            {
+                (answer, events) = await PagedRevision.ReadAsync(this, cursor, answer.Rest, cancellation).ConfigureAwait(false);
+            }
+
             if (await FindMoveAsync(answer, cursor, isNamed, cancellation).ConfigureAwait(false) is { } moved)
             {
                 yield return moved;
@@ -227,7 +234,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             isNamed = true;
             var told = cursor.Position.Revision;
             OnAnswered(answer);
-            var events = Unpack(answer, cursor);
+            events ??= Unpack(answer, cursor);
             foreach (var changed in events)
             {
                 var whole = options.WithLargeValues ? await LoadAsync(changed, cancellation).ConfigureAwait(false) : changed;
@@ -397,9 +404,14 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     public Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation) =>
         AskAsync(id, cluster, after, maxWait, streams: null, cancellation).AsTask();
 
+    /// <summary>Asks for one page of the bulk transaction after the cursor.</summary>
+    public Task<WatchAnswer> AskFromAsync(WatchCursor cursor, Payload start, CancellationToken cancellation) =>
+        AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, LagWait, streams: null, cancellation, start).AsTask();
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<WatchAnswer> AskAsync(
-        KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, StreamedRequests? streams, CancellationToken cancellation)
+        KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, StreamedRequests? streams, CancellationToken cancellation,
+        Payload start = default)
     {
         var requirement = client.SessionState.Require(FirstRead) with { Cluster = cluster };
 
@@ -407,6 +419,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         ValueTask<WatchAnswer> Send(INodeCalls node, Deadline deadline)
         {
             var request = NewRequest(requirement, after, maxWait, deadline);
+            request = start.Length > 0 ? request with { Start = start } : request;
             return node switch
             {
                 Protocol.GrpcCalls calls when streams is not null => streams.AskAsync(calls, id, request, cancellation),

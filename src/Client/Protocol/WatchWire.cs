@@ -11,6 +11,7 @@ internal static class WatchWire
         Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(),
         After = request.After?.ToWire(), MaxBytes = request.MaxBytes, MaxWaitMs = (long)request.MaxWait.TotalMilliseconds,
         MorePrefixes = request.MorePrefixes.ToBytes(), Name = request.Name ?? "", WithAuthors = request.WithAuthors,
+        Start = request.Start.ToBytes(),
     };
 
     public static ReadResponse ToWire(this WatchAnswer answer, uint status) => new()
@@ -25,6 +26,7 @@ internal static class WatchWire
         HasMorePrefixes = answer.HasMorePrefixes,
         Authors = answer.Authors.ToBytes(),
         Guards = answer.Guards.ToBytes(),
+        Cursor = answer.Rest.ToBytes(),
     };
 
     public static WatchAnswer ToWatchAnswer(this ReadResponse answer) => new(
@@ -32,6 +34,6 @@ internal static class WatchWire
         new(answer.Oldest), answer.Problem.ToProblem())
     {
         HasMorePrefixes = answer.HasMorePrefixes, Authors = answer.Authors.ToPayload(), Guards = answer.Guards.ToPayload(),
-        Staleness = (Staleness)answer.Staleness,
+        Staleness = (Staleness)answer.Staleness, Rest = answer.Cursor.ToPayload(),
     };
 }

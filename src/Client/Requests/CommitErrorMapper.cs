@@ -22,7 +22,11 @@ internal static class CommitErrorMapper
         CommitKind.Expired => new(QuicksilverErrorCode.OutcomeUnknown, $"Operation id {id} has expired at the hub: the write may have happened. Read the keys to find out.", WriteOutcome.Unknown) { OperationId = id },
         CommitKind.FromFuture => new(QuicksilverErrorCode.Unavailable, $"Operation id {id} has a time in the future for this node. Nothing was changed by this call; check time synchronisation on the hub, then retry.", isKnownId ? WriteOutcome.Unknown : WriteOutcome.NotCommitted) { OperationId = id },
         CommitKind.TooManyRows => new(QuicksilverErrorCode.InvalidRequest, $"The prefix deletes would have removed more than {Limits.MaxPrefixRows} rows at revision {outcome.Revision} (Limits.MaxPrefixRows; one with a large value counts as several). Nothing was changed by this attempt. Delete longer prefixes, one after the other.", isKnownId ? WriteOutcome.Unknown : WriteOutcome.NotCommitted) { OperationId = id },
-        CommitKind.UploadAgain => new(QuicksilverErrorCode.InvalidRequest, "Parts of a large value are not there any more: its upload took too long, or its operation id was used for another value. Nothing was changed by this call; write it again.", isKnownId ? WriteOutcome.Unknown : WriteOutcome.NotCommitted) { OperationId = id },
+        CommitKind.UploadAgain => new(
+            QuicksilverErrorCode.InvalidRequest,
+            "Uploaded parts are not there any more: the upload took too long, or its operation id was used for another value. "
+            + "Nothing was changed by this call; write it again.",
+            isKnownId ? WriteOutcome.Unknown : WriteOutcome.NotCommitted) { OperationId = id, Reasons = ErrorReasons.UploadLost },
         CommitKind.Denied when outcome.IsGuarded => new(
             QuicksilverErrorCode.GuardRefused, $"{outcome.Problem}. Nothing was changed by this call.",
             isKnownId ? WriteOutcome.Unknown : WriteOutcome.NotCommitted) { OperationId = id, Reasons = outcome.Reasons },

@@ -33,7 +33,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         {
             for (var again = true; ; again = false)
             {
-                var id = await PrepareAsync(command, givenId, deadline, cancellation).ConfigureAwait(false);
+                var id = await PrepareAsync(command, options, deadline, cancellation).ConfigureAwait(false);
                 var (outcome, context) = await SendAsync(command, id, isKnownId: givenId is not null, deadline, cancellation).ConfigureAwait(false);
 
                 // All reads of the client would wait for a part until it is in their region.
@@ -84,11 +84,12 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         _ => false,
     };
 
-    private async ValueTask<OperationId> PrepareAsync(WriteCommand command, OperationId? givenId, Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<OperationId> PrepareAsync(WriteCommand command, WriteOptions? options, Deadline deadline, CancellationToken cancellation)
     {
+        var givenId = options?.OperationId;
         try
         {
-            var id = givenId ?? await NewOperationIdAsync(command.Random, deadline, cancellation).ConfigureAwait(false);
+            var id = givenId ?? await NewOperationIdAsync(command.Random, options?.Batch, deadline, cancellation).ConfigureAwait(false);
             await command.PrepareAsync(id, deadline, cancellation).ConfigureAwait(false);
             return id;
         }
@@ -102,7 +103,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         }
     }
 
-    private async ValueTask<OperationId> NewOperationIdAsync(ValueId? random, Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<OperationId> NewOperationIdAsync(ValueId? random, BatchId? batch, Deadline deadline, CancellationToken cancellation)
     {
         if (session.FreshLogTime is not { } logTime)
         {
@@ -112,7 +113,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
             logTime = context.LogTime;
         }
 
-        return random is { } known ? new(logTime, known.High, known.Low) : s_ids.Next(logTime);
+        return batch?.Next(logTime) ?? (random is { } known ? new(logTime, known.High, known.Low) : s_ids.Next(logTime));
 
         static async ValueTask<LogTimeAnswer> PingAsync(INodeCalls node) => new(await node.PingAsync().ConfigureAwait(false));
     }

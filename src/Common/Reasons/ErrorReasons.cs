@@ -29,4 +29,10 @@ internal enum ErrorReasons : ushort
 
     /// <summary>The key of a joining machine is revoked, so the machine needs a new key.</summary>
     RevokedKey = 64,
+
+    /// <summary>The write is a bulk transaction, and the hub's feature level is too low for one.</summary>
+    NeedsBulk = 128,
+
+    /// <summary>The hub lacks parts that were uploaded for the write.</summary>
+    UploadLost = 256,
 }

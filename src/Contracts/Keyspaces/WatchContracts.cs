@@ -24,6 +24,9 @@ public sealed record WatchRequest(
 
     /// <summary>The name that the watch follows. If it stands for another copy, the node answers at once and without changes.</summary>
     [Id(7)] internal string? Name { get; init; }
+
+    /// <summary>A <see cref="WatchAnswer.Rest"/>: the page of the next bulk transaction that begins at this key is wanted.</summary>
+    [Id(8)] internal Payload Start { get; init; }
 }
 
 /// <param name="Status">Ok also where nothing changed.</param>
@@ -54,6 +57,12 @@ public sealed record WatchAnswer(
 
     /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>. A client of version 0.7 fails such a watch without it.</summary>
     [Id(8)] public bool HasMorePrefixes { get; init; }
+
+    /// <summary>
+    /// The first key of a bulk transaction that this answer lacks; empty if it lacks none. With <see cref="ReadStatus.TooOld"/>, it says
+    /// that the next revision can be read in pages. With changes, the caller must not move its cursor yet.
+    /// </summary>
+    [Id(9)] internal Payload Rest { get; init; }
 
     /// <summary>Why the node may lack changes.</summary>
     [Id(30)] internal Staleness Staleness { get; init; }

@@ -15,9 +15,13 @@ internal readonly record struct Stub(int Length, ulong Hash)
 
     public static Stub Of(ReadOnlySpan<byte> value) => new(value.Length, XxHash3.HashToUInt64(value));
 
-    /// <summary>True if the value of such a row may be replaced. References and heads of large values are needed to judge a read.</summary>
+    /// <summary>
+    /// True if the value of such a row may be replaced. References and heads of large values are needed to judge a read, and the rows of
+    /// bulk transactions to apply their commits.
+    /// </summary>
     public static bool MayReplace(ReadOnlySpan<byte> key, int valueBytes, bool isReference) =>
-        valueBytes > MaxKeptBytes && !isReference && !key.StartsWith(ValueKeys.Heads);
+        valueBytes > MaxKeptBytes && !isReference && !key.StartsWith(ValueKeys.Heads)
+        && !BulkKeys.IsPart(key) && !key.SequenceEqual(BulkKeys.Last);
 
     public bool Matches(ReadOnlySpan<byte> value) => value.Length == Length && XxHash3.HashToUInt64(value) == Hash;
 

@@ -21,7 +21,7 @@ internal static class BulkCommands
     {
         for (var i = 0; i < commands.Count; i++)
         {
-            if (commands[i].Length >= MinBytes && IsBulk(commands[i].Span))
+            if (IsBulk(commands[i].Span))
             {
                 return true;
             }
@@ -34,6 +34,13 @@ internal static class BulkCommands
     {
         try
         {
+            // The commit of a bulk transaction is short, but takes as long as all of its parts.
+            var isCommit = (CommandView.OptionsOf(bytes) & CommandOptions.BulkCommit) != 0;
+            if (isCommit || bytes.Length < MinBytes)
+            {
+                return isCommit;
+            }
+
             var command = CommandView.Parse(bytes);
             command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
             var count = command.Kind == CommandKind.Transaction

@@ -51,6 +51,12 @@ public enum CommandOptions : byte
 
     /// <summary>A put without a time to live leaves the expiry of its key as it is.</summary>
     KeepExpiry = 16,
+
+    /// <summary>The transaction is stored as one part of a bulk transaction, and changes no key yet.</summary>
+    BulkPart = 32,
+
+    /// <summary>The transaction commits the parts of a bulk transaction.</summary>
+    BulkCommit = 64,
 }
 
 /// <summary>
@@ -67,13 +73,20 @@ public static class CommandWriter
     /// </summary>
     public static void WriteTransaction(
         ByteWriter writer, KeyspaceId keyspace, OperationId operationId,
-        IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, CommandOptions options = CommandOptions.None)
+        IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, CommandOptions options = CommandOptions.None) =>
+        WriteTransaction(writer, keyspace, operationId, conditions, mutations, options, bulkHead: default);
+
+    /// <param name="bulkHead">A <see cref="BulkPart"/> or a <see cref="BulkCommit"/>, if the options say so.</param>
+    internal static void WriteTransaction(
+        ByteWriter writer, KeyspaceId keyspace, OperationId operationId, IReadOnlyCollection<Condition> conditions,
+        IReadOnlyCollection<Mutation> mutations, CommandOptions options, ReadOnlySpan<byte> bulkHead)
     {
         ThrowIfOutsideLimits(conditions, mutations, ref options);
         var start = writer.Length;
         WriteHeader(writer, CommandKind.Transaction, operationId);
         writer.WriteUInt32(keyspace.Value);
         writer.WriteByte((byte)options);
+        writer.WriteRaw(bulkHead);
         writer.WriteVarint(conditions.Count);
         foreach (var condition in conditions)
         {
@@ -165,6 +178,8 @@ public static class CommandWriter
     /// <summary>Gives a command that was written alone another operation id.</summary>
     public static void SetOperationId(ByteWriter command, OperationId operationId) => operationId.Write(command.Written(2, OperationId.SizeBytes));
 
+    internal static void ClearOperationId(Span<byte> command) => command.Slice(2, OperationId.SizeBytes).Clear();
+
     /// <summary>Gives a transaction that was written alone another keyspace.</summary>
     public static void SetKeyspace(ByteWriter transaction, KeyspaceId keyspace) =>
         BinaryPrimitives.WriteUInt32BigEndian(transaction.Written(2 + OperationId.SizeBytes, sizeof(uint)), keyspace.Value);
@@ -194,7 +209,8 @@ public static class CommandWriter
             throw new ArgumentException($"The transaction has {conditions.Count} conditions; the limit is {Limits.MaxConditions} (Limits.MaxConditions).", nameof(conditions));
         }
 
-        HashSet<Key>? seen = mutations.Count > 1 ? new(mutations.Count) : null;
+        // The keys of a part are sorted, so the hub finds a repeated key without a set.
+        HashSet<Key>? seen = mutations.Count > 1 && (options & CommandOptions.BulkPart) == 0 ? new(mutations.Count) : null;
         var prefixes = new PrefixRules();
         long referred = 0;
         foreach (var mutation in mutations)

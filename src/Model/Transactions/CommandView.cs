@@ -34,6 +34,13 @@ public readonly ref struct CommandView
 
     public CommandKind Kind { get; }
 
+    /// <summary>The whole command, if it is a transaction.</summary>
+    internal ReadOnlySpan<byte> Bytes { get; private init; }
+
+    internal bool IsBulkPart => (Options & CommandOptions.BulkPart) != 0;
+
+    internal bool IsBulkCommit => (Options & CommandOptions.BulkCommit) != 0;
+
     public OperationId OperationId { get; }
 
     /// <summary>Keyspace of a transaction; the catalog for all other kinds.</summary>
@@ -76,6 +83,11 @@ public readonly ref struct CommandView
                 return Kind is CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace;
             }
 
+            if (IsBulkCommit)
+            {
+                return ReadBulkCommit().Puts > 0;
+            }
+
             var reader = new ByteReader(_mutations);
             for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
             {
@@ -90,12 +102,16 @@ public readonly ref struct CommandView
     }
 
     /// <summary>True for a transaction with a part of a large value, or a reference to one. The command is valid.</summary>
-    public static bool HasLargeValues(ReadOnlySpan<byte> command)
+    public static bool HasLargeValues(ReadOnlySpan<byte> command) => (OptionsOf(command) & CommandOptions.LargeValues) != 0;
+
+    /// <summary>The options of a transaction, also of a principal's. Throws <see cref="MalformedDataException"/>.</summary>
+    internal static CommandOptions OptionsOf(ReadOnlySpan<byte> command)
     {
         // The second byte is the kind: most commands are looked at no further than this and their options.
         var kind = command.Length > OptionsAt ? (CommandKind)command[1] : default;
-        return kind == CommandKind.Transaction ? ((CommandOptions)command[OptionsAt] & CommandOptions.LargeValues) != 0
-            : kind == CommandKind.OnBehalf && HasLargeValues(Parse(command).Inner);
+        return kind == CommandKind.Transaction ? (CommandOptions)command[OptionsAt]
+            : kind == CommandKind.OnBehalf ? OptionsOf(Parse(command).Inner)
+            : CommandOptions.None;
     }
 
     /// <summary>Least length of the longest large value that a transaction is about, as far as it tells. The command is valid.</summary>
@@ -113,12 +129,12 @@ public readonly ref struct CommandView
     }
 
     /// <summary>True for what the hub makes itself: it is few bytes, and nothing goes on without it, or it gives room back.</summary>
-    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesLargeValue;
+    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesParts;
 
     internal bool IsRolloutStep => (Options & CommandOptions.RolloutStep) != 0;
 
-    /// <summary>True for a transaction that deletes a large value with its parts. It begins with the head, which no client can delete.</summary>
-    private bool DeletesLargeValue
+    /// <summary>True for a transaction that sweeps a large value or an upload. It begins with a row that no client can delete.</summary>
+    private bool DeletesParts
     {
         get
         {
@@ -126,7 +142,7 @@ public readonly ref struct CommandView
             return Kind == CommandKind.Transaction
                 && reader.ReadCount(Limits.MaxMutations, "the number of mutations") > 0
                 && MutationFormat.Read(ref reader) is { Kind: MutationKind.Delete } first
-                && ValueKeys.TryReadHead(first.Key, out _);
+                && (ValueKeys.TryReadHead(first.Key, out _) || BulkKeys.IsPart(first.Key));
         }
     }
 
@@ -161,11 +177,12 @@ public readonly ref struct CommandView
         var keyspace = new KeyspaceId(reader.ReadUInt32());
         var options = (CommandOptions)reader.ReadByte();
         if ((options & ~(CommandOptions.SkipUnchanged | CommandOptions.OverrideGuard | CommandOptions.LargeValues | CommandOptions.RolloutStep
-            | CommandOptions.KeepExpiry)) != 0)
+            | CommandOptions.KeepExpiry | CommandOptions.BulkPart | CommandOptions.BulkCommit)) != 0)
         {
             throw reader.Malformed($"transaction options {(byte)options} are unknown to this version");
         }
 
+        var bulkHead = ReadBulkHead(command, ref reader, options);
         var conditionCount = reader.ReadCount(Limits.MaxConditions, "the number of conditions");
         var start = reader.Offset;
         var changes = 0;
@@ -179,7 +196,42 @@ public readonly ref struct CommandView
             throw reader.Malformed($"{changes} conditions ask for changes since a revision, the limit is {Limits.MaxChangeConditions}");
         }
 
-        return new(kind, operationId, keyspace, options, conditionCount, command[start..reader.Offset], command[reader.Offset..], default);
+        return new(kind, operationId, keyspace, options, conditionCount, command[start..reader.Offset], command[reader.Offset..], bulkHead)
+        {
+            Bytes = command,
+        };
+    }
+
+    private static ReadOnlySpan<byte> ReadBulkHead(ReadOnlySpan<byte> command, scoped ref ByteReader reader, CommandOptions options)
+    {
+        var start = reader.Offset;
+        switch (options & (CommandOptions.BulkPart | CommandOptions.BulkCommit | CommandOptions.KeepExpiry))
+        {
+            case CommandOptions.None or CommandOptions.KeepExpiry:
+                break;
+            case CommandOptions.BulkPart:
+                BulkPart.Read(ref reader);
+                break;
+            case CommandOptions.BulkCommit:
+                BulkCommit.Read(ref reader);
+                break;
+            default:
+                throw reader.Malformed($"transaction options {(byte)options} exclude each other");
+        }
+
+        return command[start..reader.Offset];
+    }
+
+    internal BulkPart ReadBulkPart()
+    {
+        var reader = new ByteReader(_body);
+        return BulkPart.Read(ref reader);
+    }
+
+    internal BulkCommit ReadBulkCommit()
+    {
+        var reader = new ByteReader(_body);
+        return BulkCommit.Read(ref reader);
     }
 
     /// <summary>
@@ -204,7 +256,8 @@ public readonly ref struct CommandView
                         return "Keyspace 0 is the catalog; change it with the keyspace commands.";
                     }
 
-                    return view.IsRolloutStep ? "The steps of a rollout are made by the hub itself." : view.MutationProblem();
+                    return view.IsRolloutStep ? "The steps of a rollout are made by the hub itself."
+                        : view.MutationProblem() ?? (view.IsBulkPart ? BulkPart.ProblemOf(view) : null);
                 case CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace:
                     view.ReadKeyspaceChange(out _, out _);
                     return null;
@@ -299,7 +352,7 @@ public readonly ref struct CommandView
             return $"{count} mutations do not fit the {reader.Remaining} bytes that are there.";
         }
 
-        var keys = count > 1 ? new HashSet<Key>(count) : null;
+        var keys = count > 1 && !IsBulkPart ? new HashSet<Key>(count) : null;
         var prefixes = new PrefixRules();
         var isLarge = false;
         long referred = 0;

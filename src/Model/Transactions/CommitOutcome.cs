@@ -51,8 +51,8 @@ public enum CommitKind : byte
     Denied = 14,
 
     /// <summary>
-    /// Parts of a large value are missing: its upload was given up, or the value was replaced long ago. Nothing was changed. Upload it again, under
-    /// another id.
+    /// Parts of a large value or of a bulk transaction are missing, because the upload was given up or the value was replaced long ago. Or
+    /// the guards have changed since the upload. Nothing was changed. Upload it again, under another id.
     /// </summary>
     UploadAgain = 15,
 }

@@ -101,7 +101,7 @@ public readonly struct Mutation
     /// <summary>Uploads a part of a large value for a key, from 0 on.</summary>
     internal static Mutation PutPart(ValueId id, int index, Key key, ReadOnlyMemory<byte> bytes) => new(MutationKind.Put, ValueKeys.PartOf(id, index), bytes, key.Memory, null);
 
-    /// <summary>Deletes the head or a part of a large value. Only by the hub itself.</summary>
+    /// <summary>Deletes a hidden row of a large value or of an upload. Only by the hub itself.</summary>
     internal static Mutation DeletePart(Key key) => new(MutationKind.Delete, key, default, default, null);
 
     /// <summary>True for a part of a large value, and for a reference to one.</summary>
@@ -109,6 +109,9 @@ public readonly struct Mutation
 
     /// <summary>Bytes of the large value that this refers to; 0 for all else.</summary>
     internal long LargeBytes => Kind == MutationKind.PutReference ? ValueReference.Read(Value.Span).LengthBytes : 0;
+
+    /// <summary>Bytes of its key, metadata and value. A large value counts in full.</summary>
+    internal long ContentBytes => Key.Span.Length + Metadata.Length + (Kind == MutationKind.PutReference ? LargeBytes : Value.Length);
 
     private static void ThrowIfOutsideLimits(ReadOnlyMemory<byte> metadata, TimeSpan? timeToLive)
     {

@@ -36,6 +36,29 @@ public static class MutationFormat
         }
     }
 
+    /// <summary>Writes the mutations of a record that has one put, with their count in front. The value comes last.</summary>
+    internal static void WriteOnePut(ByteWriter writer, ReadOnlySpan<byte> key, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value)
+    {
+        writer.WriteVarint(1);
+        Write(writer, MutationKind.Put, key, metadata, value);
+    }
+
+    /// <summary>The size of the binary form, in which a large value is a reference.</summary>
+    internal static int SizeOf(in Mutation mutation)
+    {
+        var head = 1 + ByteWriter.SizeOfBytes(mutation.Key.Span.Length);
+        if (mutation.Kind is MutationKind.Delete or MutationKind.DeletePrefix)
+        {
+            return head;
+        }
+
+        var isReference = mutation.Kind == MutationKind.PutReference || mutation.Value.Length > Limits.MaxValueBytes;
+        var timeToLive = ByteWriter.SizeOfVarint((long)(mutation.TimeToLive ?? TimeSpan.Zero).TotalMilliseconds);
+        return head + ByteWriter.SizeOfBytes(mutation.Metadata.Length) + (isReference
+            ? timeToLive + ValueReference.SizeBytes
+            : ByteWriter.SizeOfBytes(mutation.Value.Length) + (mutation.TimeToLive is null ? 0 : timeToLive));
+    }
+
     public static void WriteDropKeyspace(ByteWriter writer, KeyspaceId keyspace)
     {
         writer.WriteByte((byte)MutationKind.DropKeyspace);
@@ -43,7 +66,7 @@ public static class MutationFormat
     }
 
     /// <summary>Reads the next mutation. Its spans live as long as the source.</summary>
-    public static MutationView Read(ref ByteReader reader)
+    public static MutationView Read(scoped ref ByteReader reader)
     {
         var kind = (MutationKind)reader.ReadByte();
         switch (kind)
@@ -51,7 +74,7 @@ public static class MutationFormat
             case MutationKind.Put or MutationKind.PutExpiring:
                 var key = ReadKey(ref reader);
                 var metadata = reader.ReadBytes(Limits.MaxMetadataBytes, "the metadata's length");
-                var value = reader.ReadBytes(Limits.MaxValueBytes, "the value's length");
+                var value = reader.ReadBytes(BulkKeys.IsPart(key) ? Limits.MaxBulkPartBytes : Limits.MaxValueBytes, "the value's length");
                 return new(kind, key, metadata, value, kind == MutationKind.Put ? TimeSpan.Zero : ReadTimeToLive(ref reader));
             case MutationKind.Delete or MutationKind.DeletePrefix:
                 return new(kind, ReadKey(ref reader));
@@ -64,7 +87,7 @@ public static class MutationFormat
         }
     }
 
-    private static MutationView ReadReference(ref ByteReader reader)
+    private static MutationView ReadReference(scoped ref ByteReader reader)
     {
         var key = ReadKey(ref reader);
         var metadata = reader.ReadBytes(Limits.MaxMetadataBytes, "the metadata's length");
@@ -82,7 +105,7 @@ public static class MutationFormat
             : throw reader.Malformed($"a time to live is {milliseconds} ms, the limit is {Limits.MaxTimeToLive.TotalMilliseconds}");
     }
 
-    internal static ReadOnlySpan<byte> ReadKey(ref ByteReader reader)
+    internal static ReadOnlySpan<byte> ReadKey(scoped ref ByteReader reader)
     {
         var key = reader.ReadBytes(Limits.MaxKeyBytes, "the key's length");
         return key.IsEmpty ? throw reader.Malformed("a key is empty") : key;
@@ -136,6 +159,11 @@ public readonly ref struct MutationView(
 
     /// <summary>When the row that a put makes expires, where it is put at this log time; <see cref="LogTime.None"/> where it stays.</summary>
     public LogTime ExpiresAt(LogTime putAt) => timeToLive > TimeSpan.Zero ? putAt.Add(timeToLive) : LogTime.None;
+
+    /// <summary>The same mutation after some of its time to live has passed. At least a millisecond is left.</summary>
+    internal MutationView Aged(TimeSpan age) => timeToLive == TimeSpan.Zero
+        ? this
+        : new(Kind, Key, Metadata, Value, timeToLive > age ? timeToLive - age : TimeSpan.FromMilliseconds(1));
 
     /// <summary>The keyspace that a <see cref="MutationKind.DropKeyspace"/> drops.</summary>
     public KeyspaceId DroppedKeyspace { get; } = droppedKeyspace;

@@ -18,6 +18,13 @@ public sealed class ByteWriter(int initialCapacity = 256) : IBufferWriter<byte>
 
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
+    internal int Capacity => _buffer.Length;
+
+    internal static int SizeOfVarint(long value) => (System.Numerics.BitOperations.Log2((ulong)value) / 7) + 1;
+
+    /// <summary>The size of a byte string with its length in front.</summary>
+    internal static int SizeOfBytes(int length) => SizeOfVarint(length) + length;
+
     /// <summary>Forgets what was written and keeps the memory.</summary>
     public void Clear() => Length = 0;
 

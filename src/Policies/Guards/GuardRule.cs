@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.IO.Hashing;
 using System.Text;
 using Quicksilver.Model;
 
@@ -57,6 +58,9 @@ internal sealed record GuardRule
     /// <summary>Refuses what is not JSON of this schema; null for any.</summary>
     public IValueSchema? Schema { get; init; }
 
+    /// <summary>The XxHash3-64 of the row that it was read from.</summary>
+    public ulong RowHash { get; private init; }
+
     /// <summary>Whether it compares with the rows that are there.</summary>
     public bool LooksAtRows => SizeChange is not null || Deletes is not null || DeletedPercent is not null;
 
@@ -97,7 +101,7 @@ internal sealed record GuardRule
             return false;
         }
 
-        var read = new GuardRule();
+        var read = new GuardRule { RowHash = XxHash3.HashToUInt64(row) };
         foreach (var line in Encoding.ASCII.GetString(row).Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             var space = line.IndexOf(' ', StringComparison.Ordinal);

@@ -5,11 +5,22 @@ using Quicksilver.Storage;
 namespace Quicksilver.Grains;
 
 /// <summary>All that the changes in the answer of a watch depend on, beside the View.</summary>
-internal readonly record struct ChangeQuery(KeyspaceId Keyspace, Revision After, WatchPrefixes Prefixes, int MaxBytes, bool WithAuthors);
+internal readonly record struct ChangeQuery(KeyspaceId Keyspace, Revision After, WatchPrefixes Prefixes, int MaxBytes, bool WithAuthors)
+{
+    /// <inheritdoc cref="WatchRequest.Start"/>
+    public Key Start { get; init; }
+}
 
 /// <summary>The changes that a watch follows, as the blocks of its answer.</summary>
 /// <param name="To">All changes up to this revision are in them.</param>
-internal sealed record ChangePage(Payload Changes, Payload Authors, Payload Guards, Revision To);
+internal sealed record ChangePage(Payload Changes, Payload Authors, Payload Guards, Revision To)
+{
+    /// <inheritdoc cref="WatchAnswer.Rest"/>
+    public Key Rest { get; init; }
+
+    /// <summary>The revision of a bulk transaction that comes next and cannot be delivered; none if there is none.</summary>
+    public Revision Refused { get; init; }
+}
 
 /// <summary>Makes a page from the records of a keyspace, in their order.</summary>
 /// <param name="maxRecords">As <see cref="WatchHandlerOptions.MaxRecords"/>.</param>
@@ -21,17 +32,74 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
     private Revision _to = view.Position.Revision;
     private int _records;
     private long _readBytes;
+    private Key _rest;
+    private Revision _refused;
 
     /// <summary>Of the large values that the changes refer to.</summary>
     private long _elsewhereBytes;
 
-    public ChangePage Page => new(new(_changes.WrittenMemory), new(_authors.WrittenMemory), new(_guards.WrittenMemory), _to);
+    public ChangePage Page => new(new(_changes.WrittenMemory), new(_authors.WrittenMemory), new(_guards.WrittenMemory), _to)
+    {
+        Rest = _rest, Refused = _refused,
+    };
 
     /// <summary>False if the page ends with this record.</summary>
     public bool Add(in RecordView record)
     {
-        if (ChangeBlock.TryPackBelow(view, record, query.Prefixes.All, withValues: true, _changes, ref _elsewhereBytes)
-            && query.WithAuthors)
+        if (record.IsBulk)
+        {
+            return AddBulk(record);
+        }
+
+        if (ChangeBlock.TryPackBelow(view, record, query.Prefixes.All, withValues: true, _changes, ref _elsewhereBytes))
+        {
+            AddAuthor(record);
+        }
+
+        _readBytes += record.MutationBytes.Length;
+        return GoesOnAfter(record);
+    }
+
+    /// <summary>Invariant: only a watch that has asked for pages gets a part of a revision.</summary>
+    private bool AddBulk(in RecordView record)
+    {
+        var (revision, manifest) = (record.Header.Revision, BulkManifest.Read(record.Manifest));
+        if (!query.Prefixes.All.ToArray().Any(prefix => manifest.Overlaps(prefix.Span)))
+        {
+            return GoesOnAfter(record);
+        }
+
+        // It gets an answer of its own, so that a refusal or a page is about this revision alone.
+        _to = new(revision.Value - 1);
+        if (_changes.Length > 0)
+        {
+            return false;
+        }
+
+        var page = view.HasChangesOf(record) ? BulkPage.Read(view, record, query.Prefixes, query.Start.Span) : null;
+        if (page is null || (!page.Rest.Span.IsEmpty && query.Start.Span.IsEmpty))
+        {
+            (_refused, _rest) = (revision, page?.First ?? default);
+            return false;
+        }
+
+        (_to, _rest) = (view.Position.Revision, page.Rest);
+        _readBytes += page.ReadBytes;
+        _elsewhereBytes += page.ElsewhereBytes;
+        if (page.Count == 0)
+        {
+            return GoesOnAfter(record);
+        }
+
+        page.WriteTo(_changes, revision);
+        AddAuthor(record);
+        _to = revision;
+        return false;
+    }
+
+    private void AddAuthor(in RecordView record)
+    {
+        if (query.WithAuthors)
         {
             _authors.WriteVarint(view.ToWall(record.Header.LogTime).Value);
             _authors.WriteBytes(record.Principal);
@@ -41,8 +109,10 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
                 _guards.WriteBytes(record.OverriddenGuards);
             }
         }
+    }
 
-        _readBytes += record.MutationBytes.Length;
+    private bool GoesOnAfter(in RecordView record)
+    {
         if (_changes.Length + _elsewhereBytes < query.MaxBytes && _readBytes < Limits.MaxReadBytes && ++_records < maxRecords)
         {
             return true;

@@ -71,6 +71,10 @@ internal sealed class PrefixIndex
         }
     }
 
+    /// <summary>Adds the watches that follow a key between the first and the last of a bulk transaction.</summary>
+    public void Find(BulkManifest bulk, List<WaitingWatch> found) =>
+        found.AddRange(_byPrefix.Where(prefix => bulk.Overlaps(prefix.Key)).SelectMany(static prefix => prefix.Value));
+
     private sealed class BytesComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public static readonly BytesComparer Instance = new();

@@ -42,9 +42,10 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     public async ValueTask<WatchAnswer> NextAsync(
         KeyspaceId keyspace, WatchRequest request, Func<IGrainFactory, CancellationToken, ValueTask<WatchAnswer>> hub, CancellationToken cancellation)
     {
-        if (request.Prefix.Length > Limits.MaxKeyBytes)
+        if (Math.Max(request.Prefix.Length, request.Start.Length) is > Limits.MaxKeyBytes and var length)
         {
-            return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), $"The prefix has {request.Prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.");
+            var problem = $"The prefix has {length} bytes; the limit is {Limits.MaxKeyBytes}.";
+            return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
         WatchPrefixes prefixes;
@@ -146,7 +147,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     {
         try
         {
-            var watch = request.Prefix.Length > Limits.MaxKeyBytes ? null : Open(keyspace, request, CancellationToken.None, cancellation);
+            var isPlain = request.Prefix.Length <= Limits.MaxKeyBytes && request.Start.Length == 0;
+            var watch = !isPlain ? null : Open(keyspace, request, CancellationToken.None, cancellation);
             watch?.HasOneWait = true;
             return watch;
         }
@@ -292,14 +294,26 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         }
 
         var withAuthors = request.WithAuthors && ShowsAuthors(view, request.Requirement.OnBehalf, keyspace, prefixes);
-        var page = Reads.Read(view, new(keyspace, from, prefixes, Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes), withAuthors));
+        var page = Reads.Read(view, new(keyspace, from, prefixes, Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes), withAuthors)
+        {
+            Start = request.Start.Length > 0 ? Key.From(request.Start.Span) : default,
+        });
+        if (page.Refused != Revision.None)
+        {
+            var problem = $"Revision {page.Refused} is a bulk transaction that this watch cannot deliver. Load the keys again.";
+            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), problem) with
+            {
+                Oldest = page.Refused.Next, Rest = new(page.Rest.Memory),
+            };
+        }
+
         var answer = Answer(view, keyspace, request, page.Changes, position with { Revision = page.To });
         if (page.Changes.Length > 0 && view.Progress.HasStubs)
         {
             node.Values?.Admission.OnWatched(view, keyspace, request, answer);
         }
 
-        return answer with { Authors = page.Authors, Guards = page.Guards };
+        return answer with { Authors = page.Authors, Guards = page.Guards, Rest = new(page.Rest.Memory) };
     }
 
     /// <summary>The refusal if the changes after a revision are no longer there, or are from before the caller's rights.</summary>

@@ -213,6 +213,10 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
         {
             _found.AddRange(_all.Where(watch => IsOtherCopy(view, watch.Keyspace)));
         }
+        else if (record.IsBulk)
+        {
+            _byKeyspace.GetValueOrDefault(keyspace)?.Find(BulkManifest.Read(record.Manifest), _found);
+        }
 
         WakeFound(view, revision);
         var mutations = new ByteReader(record.MutationBytes);

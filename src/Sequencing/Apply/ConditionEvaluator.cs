@@ -143,7 +143,14 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
     {
         var reader = new ByteReader(record.MutationBytes);
         var count = reader.ReadCount(Limits.MaxMutations, "the number of mutations");
-        _work += count + (IsStrict ? record.MutationBytes.Length / Limits.ConditionRecordBytes : 0);
+        _work += count + (IsStrict ? (record.MutationBytes.Length + record.Manifest.Length) / Limits.ConditionRecordBytes : 0);
+
+        // Members differ in the parts that they have kept, so only the first and the last key of a bulk transaction count.
+        if (record.IsBulk && BulkManifest.Read(record.Manifest) is var bulk && (isPrefix ? bulk.Overlaps(key) : bulk.Spans(key)))
+        {
+            return true;
+        }
+
         for (var left = count; left > 0; left--)
         {
             var mutation = MutationFormat.Read(ref reader);

@@ -42,6 +42,8 @@ public sealed class EntryApplier
     private readonly GuardJudge _guards;
     private readonly RolloutJudge _rollouts;
     private readonly LargeValueJudge _largeValues;
+    private readonly BulkJudge _bulk;
+    private readonly ByteWriter _partPut = new();
 
     /// <param name="supportedLevel">Highest feature level that may be applied; above it a member stops.</param>
     public EntryApplier(NodeStore store, OperationWindow window, int supportedLevel = SupportedFeatureLevel)
@@ -65,6 +67,7 @@ public sealed class EntryApplier
         _access = new(_batch, _rollouts);
         _guards = new(_batch, _access, _rollouts);
         _largeValues = new(_batch);
+        _bulk = new(_batch, _access, _rollouts, _guards, _conditions, _largeValues);
         _recent = new(window);
         using var view = store.AcquireView();
         _recent.Rebuild(view);
@@ -141,6 +144,7 @@ public sealed class EntryApplier
             _prefixes.Begin();
             _guards.Begin();
             _largeValues.Begin();
+            _bulk.Begin();
             _batch.TrackRows = JudgesRows(reader, count, refused);
             CheckChain(index, header);
 
@@ -191,6 +195,7 @@ public sealed class EntryApplier
             var command = CommandView.Parse(bytes);
             command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
             if (command.ConditionCount > 0
+                || command.IsBulkCommit
                 || command.DeletesPrefixes
                 || (command.Options & (CommandOptions.SkipUnchanged | CommandOptions.KeepExpiry)) != 0
                 || command.Kind is CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace or CommandKind.DeleteKeyspace or CommandKind.Expire
@@ -240,6 +245,11 @@ public sealed class EntryApplier
         if (_recent.Judge(command.OperationId, requestHash, now) is { } known)
         {
             return known;
+        }
+
+        if (_bulk.IsEntryFull)
+        {
+            return CommitOutcome.Overloaded(RetryAfter);
         }
 
         if (command.Kind != CommandKind.OnBehalf)
@@ -324,6 +334,11 @@ public sealed class EntryApplier
             return CommitOutcome.Denied(NeedsLargeValuesLevel);
         }
 
+        if (command.IsBulkPart || command.IsBulkCommit)
+        {
+            return ApplyBulk(command, keyspace, requestHash, principal, writer, now);
+        }
+
         if (command.IsRolloutStep)
         {
             return ApplyRolloutStep(command, requestHash, now);
@@ -347,7 +362,7 @@ public sealed class EntryApplier
         }
 
         if (((command.Options & CommandOptions.SkipUnchanged) != 0 || keyspace.Settings.SkipUnchanged) && rows == 0 && _access.MayCompare(principal, command, now)
-            && ChangesNothing(command))
+            && _batch.WouldChangeNothing(command.Keyspace, command.MutationBytes))
         {
             return CommitOutcome.Unchanged(_batch.Revision);
         }
@@ -382,20 +397,26 @@ public sealed class EntryApplier
         return Append(command.Keyspace, command.OperationId, requestHash, default, command.MutationBytes, now);
     }
 
-    /// <summary>The prefix deletes of the command, where it has any, find no row: that was counted.</summary>
-    private bool ChangesNothing(in CommandView command)
+    private CommitOutcome ApplyBulk(
+        in CommandView command, KeyspaceState keyspace, ChainHash requestHash, ReadOnlySpan<byte> principal, ReadOnlySpan<byte> writer,
+        LogTime now)
     {
-        var reader = new ByteReader(command.MutationBytes);
-        for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        if (_batch.FeatureLevel < FeatureLevels.BulkTransactions)
         {
-            var mutation = MutationFormat.Read(ref reader);
-            if (mutation.Kind != MutationKind.DeletePrefix && !_batch.WouldChangeNothing(command.Keyspace, mutation))
-            {
-                return false;
-            }
+            return BulkCommit.NeedsLevel;
         }
 
-        return true;
+        var (id, operation) = (keyspace.Id, command.OperationId);
+        if (command.IsBulkPart)
+        {
+            _partPut.Clear();
+            return _bulk.JudgePart(command, keyspace, principal, now, _partPut)
+                ?? Append(id, operation, requestHash, writer, _partPut.WrittenSpan, now);
+        }
+
+        _batch.TakesReferences = true;
+        return _bulk.JudgeCommit(command, keyspace, principal, now, out var manifest, out var overridden)
+            ?? Append(id, operation, requestHash, writer, _bulk.MutationsOf(id, manifest!), now, overridden, manifest);
     }
 
     private CommitOutcome ChangeKeyspace(in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
@@ -497,12 +518,13 @@ public sealed class EntryApplier
 
     private CommitOutcome Append(
         KeyspaceId keyspace, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, LogTime now,
-        GuardKind overridden = GuardKind.None)
+        GuardKind overridden = GuardKind.None, BulkManifest? manifest = null)
     {
         var (access, guards) = (_access.Policies.After(keyspace, mutations), _guards.Policies.After(keyspace, mutations));
         var rollouts = _rollouts.Policies.After(keyspace, mutations);
         var revision = _batch.Append(
-            keyspace, now, operationId, requestHash, principal, mutations, overridden == GuardKind.None ? default : Encoding.ASCII.GetBytes(GuardRule.WordsOf(overridden)));
+            keyspace, now, operationId, requestHash, principal, mutations, overridden == GuardKind.None ? default : Encoding.ASCII.GetBytes(GuardRule.WordsOf(overridden)),
+            manifest?.ToBytes());
         _access.Policies.Become(access);
         _guards.Policies.Become(guards);
         _rollouts.Policies.Become(rollouts);

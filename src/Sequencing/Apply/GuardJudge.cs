@@ -9,7 +9,7 @@ namespace Quicksilver.Sequencing;
 /// Judges transactions by the guards of their keyspace, both as the batch sees them. Its work is bounded for the whole entry, by counts that are the same
 /// on every member. A keyspace without guards costs neither a read nor an allocation.
 /// </summary>
-internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJudge rollouts)
+internal sealed partial class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJudge rollouts)
 {
     private int _left;
 
@@ -49,13 +49,18 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         var isAlone = _left == Limits.MaxGuardWork;
         var insists = (command.Options & CommandOptions.OverrideGuard) != 0;
         var breach = FindBreach(rule, command, Author.IsPrincipal(principal), insists, ref overridden);
+        return _left < 0 && !isAlone
+            ? CommitOutcome.Overloaded(EntryApplier.RetryAfter)
+            : Decide(breach, command, keyspace, principal, now, ref overridden);
+    }
+
+    /// <summary>Null if there is no breach, or the writer overrides it and may do so. Work that is spent counts as a breach.</summary>
+    private CommitOutcome? Decide(
+        GuardBreach? breach, in CommandView command, KeyspaceState keyspace, ReadOnlySpan<byte> principal, LogTime now,
+        ref GuardKind overridden)
+    {
         if (_left < 0)
         {
-            if (!isAlone)
-            {
-                return CommitOutcome.Overloaded(EntryApplier.RetryAfter);
-            }
-
             breach = new(_current, "to judge it takes too much work: change fewer keys at once");
         }
 
@@ -68,7 +73,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         var refusal = $"The guard '{GuardRule.WordOf(found.Kind)}' of keyspace '{keyspace.Name}' refuses this: {found.Text}";
         var reasons = (found.Kind == GuardKind.Deletes ? ErrorReasons.DeletesGuard : ErrorReasons.None)
             | (_left < 0 ? ErrorReasons.TooMuchWork : ErrorReasons.None);
-        if (!insists)
+        if ((command.Options & CommandOptions.OverrideGuard) == 0)
         {
             const string Advice = "If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)";
             return CommitOutcome.Guarded($"{refusal}. {Advice}") with { Reasons = reasons | ErrorReasons.Overridable };
@@ -120,9 +125,9 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
                 continue;
             }
 
-            if (JudgePut(rule, command.Keyspace, mutation, isPrincipal) is { } found)
+            if (JudgePut(rule, command, mutation, isPrincipal) is { } found)
             {
-                breach = found with { Text = $"the value of '{Names.Shown(Key.From(mutation.Key).ToString())}' {found.Text}" };
+                breach = OfKey(mutation.Key, found);
                 if (!insists)
                 {
                     return breach;
@@ -132,20 +137,23 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
             }
         }
 
-        return JudgeDeletes(rule, command, deletes) ?? breach;
+        return (command.IsBulkPart ? null : JudgeDeletes(rule, command, deletes)) ?? breach;
     }
 
-    private GuardBreach? JudgePut(GuardRule rule, KeyspaceId keyspace, in MutationView put, bool isPrincipal)
+    private static GuardBreach OfKey(ReadOnlySpan<byte> key, GuardBreach breach) =>
+        breach with { Text = $"the value of '{Names.Shown(Key.From(key).ToString())}' {breach.Text}" };
+
+    private GuardBreach? JudgePut(GuardRule rule, in CommandView command, in MutationView put, bool isPrincipal)
     {
         _current = GuardKind.Schema;
         var breach = put.Kind == MutationKind.PutReference ? rule.JudgeLarge() : rule.Judge(put.Value, ref _left);
-        if (breach is not null || _left < 0)
+        if (breach is not null || _left < 0 || command.IsBulkPart)
         {
             return breach;
         }
 
         _current = GuardKind.SizeChange;
-        return JudgeSize(rule, keyspace, put, isPrincipal);
+        return JudgeSize(rule, command.Keyspace, put, isPrincipal);
     }
 
     private GuardBreach? JudgeSize(GuardRule rule, KeyspaceId keyspace, in MutationView put, bool isPrincipal) =>
@@ -163,7 +171,13 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         }
 
         _current = GuardKind.Deletes;
-        var count = CountDeleted(command);
+        return JudgeDeleted(rule, command.Keyspace, CountDeleted(command));
+    }
+
+    /// <param name="count">The keys that exist and are deleted.</param>
+    private GuardBreach? JudgeDeleted(GuardRule rule, KeyspaceId keyspace, int count)
+    {
+        _current = GuardKind.Deletes;
         if (count > rule.Deletes)
         {
             return new(GuardKind.Deletes, $"{count} keys would be deleted at once, more than {rule.Deletes}");
@@ -176,7 +190,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
 
         // No further than it takes to know.
         var enough = Math.Min((((long)count * 100) + percent - 1) / percent, GuardRule.MaxCountedKeys);
-        return rule.IsTooLargeShare(count, CountKeys(command.Keyspace, default, (int)enough)) ? new(GuardKind.Deletes, $"{count} keys would be deleted at once, more than {percent}%") : null;
+        return rule.IsTooLargeShare(count, CountKeys(keyspace, default, (int)enough)) ? new(GuardKind.Deletes, $"{count} keys would be deleted at once, more than {percent}%") : null;
     }
 
     /// <summary>Keys that are there before the transaction and not behind it.</summary>

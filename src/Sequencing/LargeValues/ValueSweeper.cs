@@ -7,7 +7,7 @@ namespace Quicksilver.Sequencing;
 /// <summary>
 /// Has the parts of large values deleted to which no key refers: those that were replaced, deleted or expired, and uploads that never ended. Every member
 /// looks for them. The one that leads proposes to delete each with its head, on the condition that the key is still as it was seen; the log decides.
-/// Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
+/// It has <see cref="AbandonedUploads"/> deleted too. Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="random">Part of the operation ids.</param>
 public sealed partial class ValueSweeper(
@@ -34,6 +34,7 @@ public sealed partial class ValueSweeper(
     private readonly BackgroundLoop _loop = new(LoopKind.LargeValues, Period, time, logger);
     private readonly UnreadableRows _unreadable = new(time, logger);
     private readonly ILogger _logger = logger;
+    private readonly AbandonedUploads _uploads = new(time);
     private Dictionary<(KeyspaceId Keyspace, ValueId Value), Sighting> _unused = [];
 
     // Keyspaces that had no large value when their log was so long: not read again before it is longer.
@@ -59,14 +60,15 @@ public sealed partial class ValueSweeper(
     {
         // Also where another member leads. With little room on all disks the leadership goes round faster than the parts become due.
         var due = Look(cancellation);
+        var abandoned = FindAbandoned(cancellation);
         if (!sequencer.Leadership.IsLeader)
         {
             return;
         }
 
-        foreach (var round in due.Chunk(RoundValues))
+        var uploads = abandoned.Select(upload => new List<ReadOnlyMemory<byte>> { Encode(upload.Keyspace, [], upload.Deletes) });
+        foreach (var commands in due.Chunk(RoundValues).Select(Prepare).Concat(uploads))
         {
-            var commands = Prepare(round);
             var outcomes = await sequencer.CommitAsync(commands, cancellation).ConfigureAwait(false);
             Swept += outcomes.Count(outcome => outcome.IsSuccess);
             if (Array.Find(outcomes, outcome => !outcome.IsSuccess && outcome.Kind is not (CommitKind.ConditionFailed or CommitKind.KeyspaceNotFound)) is { Kind: not CommitKind.Unspecified } failed)
@@ -76,6 +78,12 @@ public sealed partial class ValueSweeper(
                 return;
             }
         }
+    }
+
+    private List<(KeyspaceId Keyspace, List<Mutation> Deletes)> FindAbandoned(CancellationToken cancellation)
+    {
+        using var view = store.AcquireView();
+        return _uploads.Find(view, cancellation);
     }
 
     /// <summary>Finds what no key refers to; returns what has been so for long enough.</summary>
@@ -193,11 +201,16 @@ public sealed partial class ValueSweeper(
     private ReadOnlyMemory<byte> Delete(in Unused value, Revision revision, int parts)
     {
         var id = value.Value;
-        var command = new ByteWriter();
-        CommandWriter.WriteTransaction(
-            command, value.Keyspace, new(clock.Now, random(), random()),
+        return Encode(
+            value.Keyspace,
             [Condition.RevisionIs(value.Owner, revision), .. Enumerable.Range(parts, NextParts).Select(i => Condition.Absent(ValueKeys.PartOf(id, i)))],
             [Mutation.DeletePart(ValueKeys.HeadOf(id)), .. Enumerable.Range(0, parts).Select(i => Mutation.DeletePart(ValueKeys.PartOf(id, i)))]);
+    }
+
+    private ReadOnlyMemory<byte> Encode(KeyspaceId keyspace, Condition[] conditions, List<Mutation> deletes)
+    {
+        var command = new ByteWriter();
+        CommandWriter.WriteTransaction(command, keyspace, new(clock.Now, random(), random()), conditions, deletes);
         return command.WrittenMemory;
     }
 

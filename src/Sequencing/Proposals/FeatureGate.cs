@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// Keeps out of the log what a member may not be able to apply, until <see cref="LevelRaiser"/> has raised the hub. It is asked whether
+/// Keeps out of the log what a member may not be able to apply, until the hub has been raised. It is asked whether
 /// this member leads or not, because it may lead in a moment.
 /// </summary>
 internal static class FeatureGate
@@ -14,9 +14,13 @@ internal static class FeatureGate
     public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level, string? obstacle)
     {
         CommitOutcome?[]? refused = null;
-        for (var i = 0; level < FeatureLevels.Baseline && i < commands.Count; i++)
+        for (var i = 0; level < FeatureLevels.BulkTransactions && i < commands.Count; i++)
         {
-            if (MustWait(commands[i].Span, level))
+            if (level > 0 && IsBulk(commands[i].Span))
+            {
+                (refused ??= new CommitOutcome?[commands.Count])[i] = BulkCommit.NeedsLevel;
+            }
+            else if (level < FeatureLevels.Baseline && MustWait(commands[i].Span, level))
             {
                 (refused ??= new CommitOutcome?[commands.Count])[i] = level == 0
                     ? CommitOutcome.Unavailable
@@ -27,6 +31,19 @@ internal static class FeatureGate
         }
 
         return refused;
+    }
+
+    private static bool IsBulk(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return (CommandView.OptionsOf(bytes) & (CommandOptions.BulkPart | CommandOptions.BulkCommit)) != 0;
+        }
+        catch (MalformedDataException)
+        {
+            // It has no effect, and its outcome says why.
+            return false;
+        }
     }
 
     private static bool MustWait(ReadOnlySpan<byte> bytes, int level)

@@ -32,7 +32,28 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
     /// <summary>True if only what means something to readers is a difference.</summary>
     public bool IgnoresMarks { get; init; }
 
-    private LogTime Now => Clock?.Now ?? view.Progress.LogTime;
+    /// <summary>If set, it replaces <see cref="Clock"/>, because all times to live of a bulk transaction count from its start.</summary>
+    public LogTime? At { get; init; }
+
+    private LogTime Now => At ?? Clock?.Now ?? view.Progress.LogTime;
+
+    /// <summary>Reads until it knows whether the rest fits one revision, with the transactions that the hub's feature level has.</summary>
+    public bool FitsOneRevision()
+    {
+        if (view.Progress.FeatureLevel < FeatureLevels.BulkTransactions)
+        {
+            Read();
+            return IsAtEnd;
+        }
+
+        TransactionSize size = default;
+        while (!IsAtEnd && size.FitsBulk)
+        {
+            Read().ForEach(mutation => size.Add(mutation));
+        }
+
+        return size.FitsBulk;
+    }
 
     /// <summary>The next mutations: at least one if there is any, and as many as fit a transaction and these limits.</summary>
     public List<Mutation> Read(int maxCount = Limits.MaxMutations, int maxBytes = MaxBytes)

@@ -9,7 +9,7 @@ namespace Quicksilver.Sequencing;
 internal sealed class RolloutWorker(
     NodeStore store, RolloutWriter writer, Condition fence, Func<bool> isInterrupted, CancellationToken cancellation)
 {
-    /// <summary>Of the transactions of a change that needs several: other writes wait for each.</summary>
+    /// <summary>Of the batches of a change that does not fit one revision: other writes wait for each.</summary>
     private const int PartMutations = 250, PartBytes = 256 * 1024;
 
     public async Task<WorkResult> DoAsync(RolloutWork work)
@@ -50,16 +50,13 @@ internal sealed class RolloutWorker(
     {
         var (change, reversal) = (Between(view, start.From, start.Stable), Between(view, start.Stable, start.From));
         var isUnchanged = new StoredCopies(view, writer.Clock).Compare(start.From, start.Stable, 1).Count == 0;
-        if (!isUnchanged && !start.InParts)
+        if (!isUnchanged && !start.InParts && !(change.FitsOneRevision() && reversal.FitsOneRevision()))
         {
-            change.Read();
-            reversal.Read();
-            if (!change.IsAtEnd || !reversal.IsAtEnd)
-            {
-                return new($"the change or its reversal exceeds one transaction ({Limits.MaxMutations} keys, "
-                    + $"{Limits.MaxTransactionBytes >> 20} MiB, {Limits.MaxLargeValueBytes >> 20} MiB of large values), "
-                    + $"so readers would see a part of it. To accept that, run 'qs rollout next {start.Stable} --in-parts'");
-            }
+            var limit = view.Progress.FeatureLevel < FeatureLevels.BulkTransactions
+                ? $"{Limits.MaxMutations} keys and {Limits.MaxTransactionBytes >> 20} MiB until 'qs hub upgrade'"
+                : $"{Limits.MaxBulkMutations} keys, {Limits.MaxBulkBytes >> 20} MiB";
+            return new($"the change or its reversal exceeds one transaction ({limit}), so readers would see a part of it. "
+                + $"To accept that, run 'qs rollout next {start.Stable} --in-parts'");
         }
 
         string[] targets = isUnchanged ? [start.To, .. start.Later, start.Stable] : [start.To];
@@ -82,9 +79,37 @@ internal sealed class RolloutWorker(
             return;
         }
 
+        if (view.Progress.FeatureLevel >= FeatureLevels.BulkTransactions && Between(view, from, to, withRenewals).FitsOneRevision())
+        {
+            await CommitBulkAsync(Between(view, from, to, withRenewals, at: writer.Clock.Now), target).ConfigureAwait(false);
+            return;
+        }
+
         for (difference = Between(view, from, to, withRenewals); !difference.IsAtEnd;)
         {
             await CommitAsync(difference, target, difference.Read(PartMutations, PartBytes)).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Only the commit has the fence. Parts that an earlier leader has left behind change nothing, and are swept.</summary>
+    private async Task CommitBulkAsync(KeyspaceDifference difference, KeyspaceId target)
+    {
+        var commit = new BulkCommit(writer.NewSecret(), 0, 0, 0);
+        var (upload, first, last) = (BulkCommit.UploadOf(commit.Secret), default(Key), default(Key));
+        while (!difference.IsAtEnd && difference.Read(maxBytes: Limits.DefaultPartBytes) is [var head, ..] mutations)
+        {
+            await CopyLargeValuesAsync(difference, target, mutations).ConfigureAwait(false);
+            ThrowIfInterrupted();
+            await writer.UploadAsync(target, new(upload, commit.Parts), mutations, cancellation).ConfigureAwait(false);
+            var deletes = mutations.Count(static mutation => mutation.Kind == MutationKind.Delete);
+            (first, last) = (commit.Parts == 0 ? head.Key : first, mutations[^1].Key);
+            commit = new(commit.Secret, commit.Parts + 1, commit.Puts + mutations.Count - deletes, commit.Deletes + deletes);
+        }
+
+        if (commit.Parts > 0)
+        {
+            ThrowIfInterrupted();
+            await writer.CommitAsync(target, fence, commit, first, last, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -115,20 +140,34 @@ internal sealed class RolloutWorker(
     /// <summary>Commits one transaction, after the parts of its large values.</summary>
     private async Task CommitAsync(KeyspaceDifference difference, KeyspaceId target, List<Mutation> mutations)
     {
-        foreach (var part in mutations.Where(put => put.Kind == MutationKind.PutReference).SelectMany(difference.PartsFor))
-        {
-            await CommitAsync(target, [part]).ConfigureAwait(false);
-        }
-
+        await CopyLargeValuesAsync(difference, target, mutations).ConfigureAwait(false);
         if (mutations.Count > 0)
         {
             await CommitAsync(target, mutations).ConfigureAwait(false);
         }
     }
 
-    private Task<Revision> CommitAsync(KeyspaceId target, List<Mutation> mutations) => isInterrupted()
-        ? throw new RolloutStalledException("it was interrupted", isExpected: true)
-        : writer.CommitAsync(target, [fence], mutations, cancellation);
+    private async Task CopyLargeValuesAsync(KeyspaceDifference difference, KeyspaceId target, List<Mutation> mutations)
+    {
+        foreach (var part in mutations.Where(put => put.Kind == MutationKind.PutReference).SelectMany(difference.PartsFor))
+        {
+            await CommitAsync(target, [part]).ConfigureAwait(false);
+        }
+    }
+
+    private Task<Revision> CommitAsync(KeyspaceId target, List<Mutation> mutations)
+    {
+        ThrowIfInterrupted();
+        return writer.CommitAsync(target, [fence], mutations, cancellation);
+    }
+
+    private void ThrowIfInterrupted()
+    {
+        if (isInterrupted())
+        {
+            throw new RolloutStalledException("it was interrupted", isExpected: true);
+        }
+    }
 
     private static List<Mutation> Read(KeyspaceDifference difference, IReadOnlyList<PushedKey> keys) =>
         [.. keys.Select(key => difference.Read(Key.From(key.Key)))];
@@ -141,8 +180,8 @@ internal sealed class RolloutWorker(
         return row.Found ? row.Row.Revision.Value : 0;
     }
 
-    private KeyspaceDifference Between(View view, string from, string to, bool withRenewals = false) =>
-        new(view, IdOf(view, from), IdOf(view, to)) { Clock = writer.Clock, WithRenewals = withRenewals };
+    private KeyspaceDifference Between(View view, string from, string to, bool withRenewals = false, LogTime? at = null) =>
+        new(view, IdOf(view, from), IdOf(view, to)) { Clock = writer.Clock, WithRenewals = withRenewals, At = at };
 
     private static KeyspaceId IdOf(View view, string name) => Find(view, name).Id;
 

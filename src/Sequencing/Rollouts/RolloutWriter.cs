@@ -22,6 +22,14 @@ internal sealed class RolloutWriter(ISequencer sequencer, ILogClock clock, Func<
             (command, id) => CommandWriter.WriteTransaction(command, keyspace, id, conditions, mutations, CommandOptions.RolloutStep),
             cancellation);
 
+    public ValueId NewSecret() => new(random(), random());
+
+    public Task UploadAsync(KeyspaceId keyspace, BulkPart part, List<Mutation> mutations, CancellationToken cancellation) =>
+        SendAsync((command, id) => part.Write(command, keyspace, id, [], mutations, CommandOptions.RolloutStep), cancellation);
+
+    public Task CommitAsync(KeyspaceId keyspace, Condition fence, BulkCommit commit, Key first, Key last, CancellationToken cancellation) =>
+        SendAsync((command, id) => commit.Write(command, keyspace, id, [fence], first, last, CommandOptions.RolloutStep), cancellation);
+
     public Task CreateAsync(string name, KeyspaceSettings settings, CancellationToken cancellation) =>
         SendAsync((command, id) => CommandWriter.WriteCreateKeyspace(command, id, KeyspaceName.Parse(name), settings), cancellation);
 

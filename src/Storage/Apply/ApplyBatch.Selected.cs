@@ -73,6 +73,6 @@ public sealed partial class ApplyBatch
         StorageKeys.WriteRevision(key, header.Revision);
         _batch.Put(Family(ColumnFamily.Log), key, record.Bytes);
         _chain = logChain;
-        Stage(header, state with { Sequence = header.Sequence, Chain = keyspaceChain }, record.MutationBytes);
+        Stage(header, state with { Sequence = header.Sequence, Chain = keyspaceChain }, record.MutationBytes, record.Manifest);
     }
 }

@@ -207,6 +207,22 @@ public sealed partial class ApplyBatch
         return row.Found ? row.Row.ExpiresAt : LogTime.None;
     }
 
+    /// <summary>True if all of these mutations would leave their keys as they are. Prefix deletes are not compared.</summary>
+    internal bool WouldChangeNothing(KeyspaceId keyspace, ReadOnlySpan<byte> mutations)
+    {
+        var reader = new ByteReader(mutations);
+        for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        {
+            var mutation = MutationFormat.Read(ref reader);
+            if (mutation.Kind != MutationKind.DeletePrefix && !WouldChangeNothing(keyspace, mutation))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>True where the mutation would leave the key as it is, as the batch sees it.</summary>
     public bool WouldChangeNothing(KeyspaceId keyspace, in MutationView mutation)
     {
@@ -243,9 +259,11 @@ public sealed partial class ApplyBatch
     /// Hub: stages the next record with these mutations (their count in front) and returns its revision. The keyspace exists.
     /// </summary>
     /// <param name="overridden">Names of the guards that its writer has overridden; empty for none.</param>
+    /// <param name="manifest">Of a bulk transaction, whose parts are all there; else empty.</param>
     public Revision Append(
         KeyspaceId keyspace, LogTime logTime, OperationId operationId, ChainHash requestHash,
-        ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default)
+        ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default,
+        ReadOnlySpan<byte> manifest = default)
     {
         var state = FindKeyspace(keyspace) ?? throw new InvalidOperationException($"Keyspace {keyspace} does not exist.");
         var header = new RecordHeader(_revision.Next, logTime, keyspace, state.Sequence.Next, operationId, requestHash);
@@ -253,8 +271,9 @@ public sealed partial class ApplyBatch
 
         StorageKeys.WriteRevision(_batch.BeginPut(Family(ColumnFamily.Log), StorageKeys.RevisionBytes), header.Revision);
         RecordFormat.Write(
-            _batch.Value(RecordFormat.SizeOf(principal, mutations, overridden)), header, principal, mutations, ref _chain, ref keyspaceChain, overridden);
-        Stage(header, state with { Sequence = header.Sequence, Chain = keyspaceChain }, mutations);
+            _batch.Value(RecordFormat.SizeOf(principal, mutations, overridden, manifest)), header, principal, mutations, ref _chain,
+            ref keyspaceChain, overridden, manifest);
+        Stage(header, state with { Sequence = header.Sequence, Chain = keyspaceChain }, mutations, manifest);
         return header.Revision;
     }
 
@@ -288,7 +307,7 @@ public sealed partial class ApplyBatch
         StageReceived(record, state, keyspaceChain, chain);
     }
 
-    private void Stage(in RecordHeader header, KeyspaceState state, ReadOnlySpan<byte> mutations)
+    private void Stage(in RecordHeader header, KeyspaceState state, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> manifest)
     {
         _revision = header.Revision;
         _logTime = header.LogTime;
@@ -298,12 +317,22 @@ public sealed partial class ApplyBatch
         StorageKeys.WriteRevision(revision, header.Revision);
         StorageKeys.WriteKeyspaceLog(_batch.BeginPut(Family(ColumnFamily.KeyspaceLog), StorageKeys.KeyspaceLogBytes), header.Keyspace, header.Sequence);
         _batch.Value(revision.Length).WriteRaw(revision);
+        if (!manifest.IsEmpty)
+        {
+            StageBulk(header, BulkManifest.Read(manifest));
+        }
 
+        StageMutations(header, mutations, TimeSpan.Zero);
+    }
+
+    /// <param name="age">As <see cref="BulkManifest.Age"/>.</param>
+    private void StageMutations(in RecordHeader header, ReadOnlySpan<byte> mutations, TimeSpan age)
+    {
         var reader = new ByteReader(mutations);
         var count = reader.ReadCount(Limits.MaxMutations, "the number of mutations");
         for (var i = 0; i < count; i++)
         {
-            var mutation = MutationFormat.Read(ref reader);
+            var mutation = MutationFormat.Read(ref reader).Aged(age);
             StageMutation(header, mutation);
             if (IndexesExpiry && mutation.ExpiresAt(header.LogTime) is var expiresAt && expiresAt != LogTime.None)
             {

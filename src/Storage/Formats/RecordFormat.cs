@@ -24,6 +24,9 @@ public static class RecordFormat
     /// <summary>Extension: names of the guards that the writer has overridden, ASCII with a space between them.</summary>
     internal const ushort OverriddenGuards = 1;
 
+    /// <summary>Extension: the <see cref="BulkManifest"/> of a bulk transaction. It is the first extension of its record.</summary>
+    internal const ushort Bulk = MustUnderstand | 2;
+
     internal const int FixedBytes = 2 + 8 + 8 + 4 + 8 + OperationId.SizeBytes + ChainHash.SizeBytes;
     internal const int ChainBytes = 2 * ChainHash.SizeBytes;
     internal const int MaxPrincipalBytes = 256;
@@ -34,8 +37,9 @@ public static class RecordFormat
     public const int MaxBytes = Limits.MaxRecordBytes;
 
     /// <summary>Bytes of a record.</summary>
-    public static int SizeOf(ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default) =>
-        FixedBytes + VarintSize(principal.Length) + principal.Length + 1 + (overridden.IsEmpty ? 0 : 2 + VarintSize(overridden.Length) + overridden.Length)
+    public static int SizeOf(
+        ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default, ReadOnlySpan<byte> manifest = default) =>
+        FixedBytes + ByteWriter.SizeOfBytes(principal.Length) + 1 + SizeOfExtension(manifest) + SizeOfExtension(overridden)
         + mutations.Length + ChainBytes;
 
     /// <summary>
@@ -44,7 +48,7 @@ public static class RecordFormat
     /// <param name="overridden">See <see cref="RecordView.OverriddenGuards"/>.</param>
     public static void Write(
         ByteWriter writer, in RecordHeader header, ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations,
-        ref ChainHash logChain, ref ChainHash keyspaceChain, ReadOnlySpan<byte> overridden = default)
+        ref ChainHash logChain, ref ChainHash keyspaceChain, ReadOnlySpan<byte> overridden = default, ReadOnlySpan<byte> manifest = default)
     {
         var start = writer.Length;
         writer.WriteByte(Version);
@@ -56,13 +60,9 @@ public static class RecordFormat
         header.OperationId.Write(writer.Reserve(OperationId.SizeBytes));
         header.RequestHash.Write(writer.Reserve(ChainHash.SizeBytes));
         writer.WriteBytes(principal);
-        writer.WriteVarint(overridden.IsEmpty ? 0 : 1);
-        if (!overridden.IsEmpty)
-        {
-            writer.WriteUInt16(OverriddenGuards);
-            writer.WriteBytes(overridden);
-        }
-
+        writer.WriteVarint((manifest.IsEmpty ? 0 : 1) + (overridden.IsEmpty ? 0 : 1));
+        WriteExtension(writer, Bulk, manifest);
+        WriteExtension(writer, OverriddenGuards, overridden);
         writer.WriteRaw(mutations);
 
         var digest = ChainHash.DigestOf(writer.WrittenSpan[start..]);
@@ -75,15 +75,26 @@ public static class RecordFormat
     /// <summary>What a record says of the chain of its keyspace, without reading the rest of it. Of bytes that are none, anything.</summary>
     internal static ChainHash KeyspaceChainOf(ReadOnlySpan<byte> record) => record.Length < ChainHash.SizeBytes ? default : ChainHash.Read(record[^ChainHash.SizeBytes..]);
 
-    private static int VarintSize(int value)
+    /// <summary>
+    /// True for the record of a bulk transaction, without reading the rest of it. A page ends with such a record, so that a write batch
+    /// holds only one. The record has been checked.
+    /// </summary>
+    internal static bool IsBulk(ReadOnlySpan<byte> record)
     {
-        var size = 1;
-        for (; value >= 0x80; value >>= 7)
-        {
-            size++;
-        }
+        var reader = new ByteReader(record[FixedBytes..]);
+        reader.ReadBytes(MaxPrincipalBytes, "the principal's length");
+        return reader.ReadVarint() > 0 && reader.ReadUInt16() == Bulk;
+    }
 
-        return size;
+    private static int SizeOfExtension(ReadOnlySpan<byte> content) => content.IsEmpty ? 0 : 2 + ByteWriter.SizeOfBytes(content.Length);
+
+    private static void WriteExtension(ByteWriter writer, ushort tag, ReadOnlySpan<byte> content)
+    {
+        if (!content.IsEmpty)
+        {
+            writer.WriteUInt16(tag);
+            writer.WriteBytes(content);
+        }
     }
 }
 
@@ -107,7 +118,12 @@ public readonly ref struct RecordView
     /// <summary>Names of the guards that the writer has overridden, with a space between them; empty for none.</summary>
     public ReadOnlySpan<byte> OverriddenGuards { get; }
 
-    /// <summary>The mutations with their count in front.</summary>
+    /// <summary>The <see cref="BulkManifest"/>; empty unless the record commits a bulk transaction.</summary>
+    internal ReadOnlySpan<byte> Manifest { get; private init; }
+
+    internal bool IsBulk => !Manifest.IsEmpty;
+
+    /// <summary>The mutations with their count in front. <see cref="MutationCursor"/> finds the others of a bulk transaction.</summary>
     public ReadOnlySpan<byte> MutationBytes { get; }
 
     /// <summary>The whole record.</summary>
@@ -148,14 +164,16 @@ public readonly ref struct RecordView
             new(reader.ReadPosition()), new(reader.ReadPosition()), new(reader.ReadUInt32()), new(reader.ReadPosition()),
             OperationId.Read(reader.Take(OperationId.SizeBytes)), ChainHash.Read(reader.Take(ChainHash.SizeBytes)));
         var principal = reader.ReadBytes(RecordFormat.MaxPrincipalBytes, "the principal's length");
-        ReadOnlySpan<byte> overridden = default;
+        ReadOnlySpan<byte> overridden = default, manifest = default;
         var extensions = reader.ReadCount(RecordFormat.MaxExtensions, "the number of extensions");
         for (var i = 0; i < extensions; i++)
         {
             var tag = reader.ReadUInt16();
-            var extension = reader.ReadBytes(RecordFormat.MaxExtensionBytes, "an extension's length");
+            var isManifest = tag == RecordFormat.Bulk && i == 0;
+            var extension = reader.ReadBytes(isManifest ? RecordFormat.MaxBytes : RecordFormat.MaxExtensionBytes, "an extension's length");
             overridden = tag == RecordFormat.OverriddenGuards ? extension : overridden;
-            if ((tag & RecordFormat.MustUnderstand) != 0)
+            manifest = isManifest ? extension : manifest;
+            if ((tag & RecordFormat.MustUnderstand) != 0 && !isManifest)
             {
                 throw reader.Malformed($"the record has extension {tag:x4}, which must be understood and is not known to this build");
             }
@@ -171,6 +189,6 @@ public readonly ref struct RecordView
         var end = reader.Offset;
         reader.Take(RecordFormat.ChainBytes);
         reader.ExpectEnd();
-        return new(header, principal, overridden, record[start..end], record);
+        return new(header, principal, overridden, record[start..end], record) { Manifest = manifest };
     }
 }

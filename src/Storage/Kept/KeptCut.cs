@@ -19,7 +19,13 @@ internal sealed class KeptCut
     private int _mutations;
     private long _bytes;
 
-    /// <param name="Row">Null for a delete.</param>
+    /// <summary>The record of a bulk transaction, which ends the step. Its rows are read again when they are staged.</summary>
+    private byte[]? _bulk;
+
+    /// <summary>True if the parts of a bulk transaction are lost, so that the state at the new cut is unknown.</summary>
+    private bool _isIncomplete;
+
+    /// <param name="Row">Null for a delete, and empty for a put of <see cref="_bulk"/>.</param>
     private sealed record Version(Revision Revision, byte[]? Row)
     {
         public bool IsReplaced { get; set; }
@@ -28,12 +34,17 @@ internal sealed class KeptCut
         public bool IsReleased { get; set; }
     }
 
-    public bool IsFull => _mutations >= MaxMutations || _prefixes.Count >= MaxPrefixes || _bytes >= MaxBytes;
+    public bool IsFull => _bulk is not null || _mutations >= MaxMutations || _prefixes.Count >= MaxPrefixes || _bytes >= MaxBytes;
 
     /// <summary>The next record that is truncated.</summary>
-    public void Add(in RecordView record)
+    public void Add(View view, in RecordView record)
     {
         var header = record.Header;
+        if (record.IsBulk)
+        {
+            AddBulk(view, record);
+        }
+
         var reader = new ByteReader(record.MutationBytes);
         _bytes += record.MutationBytes.Length;
         for (var left = header.Keyspace == KeyspaceId.Catalog ? 0 : reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--, _mutations++)
@@ -48,6 +59,26 @@ internal sealed class KeptCut
             {
                 _last[(header.Keyspace, Key.From(mutation.Key))] = new(header.Revision, mutation.IsPut ? RowOf(header, mutation) : null);
             }
+        }
+    }
+
+    private void AddBulk(View view, in RecordView record)
+    {
+        var (keyspace, revision) = (record.Header.Keyspace, record.Header.Revision);
+        if (!view.HasChangesOf(record))
+        {
+            // Any kept row of the keyspace may be older than the transaction.
+            _isIncomplete = true;
+            _prefixes.Add((keyspace, []));
+            Covered(keyspace, new(MutationKind.DeletePrefix)).ForEach(key => _last.Remove(key));
+            return;
+        }
+
+        _bulk = record.Bytes.ToArray();
+        using var changes = new MutationCursor(view, record);
+        while (changes.Next(out var mutation))
+        {
+            _last[(keyspace, Key.From(mutation.Key))] = new(revision, mutation.IsPut ? [] : null);
         }
     }
 
@@ -102,8 +133,9 @@ internal sealed class KeptCut
         using var log = view.OpenLog();
         for (var more = log.SeekForPrevious(since); more && log.Revision.Value > first && bytes <= ConditionWindow.MaxBytes; more = log.Previous())
         {
+            var record = RecordView.Parse(log.Record);
             bytes += log.Record.Length;
-            ForEachChanged(RecordView.Parse(log.Record), version => version.IsReleased = true);
+            ForEachChanged(view, record, version => version.IsReleased = true);
         }
     }
 
@@ -124,18 +156,55 @@ internal sealed class KeptCut
             }
 
             var length = StorageKeys.KeyspaceBytes + key.Span.Length;
-            if (version is { IsReplaced: true, IsReleased: false, Row: { } row })
+            if (!IsKept(key, version))
+            {
+                StorageKeys.WriteData(batch.Delete(family, length), keyspace, key.Span);
+            }
+            else if (version.Row is [_, ..] row)
             {
                 StorageKeys.WriteData(batch.BeginPut(family, length), keyspace, key.Span);
                 batch.Value(row.Length).WriteRaw(row);
             }
-            else
-            {
-                StorageKeys.WriteData(batch.Delete(family, length), keyspace, key.Span);
-            }
         }
 
+        StageBulk(batch, now, family);
         DeletedKeyspaces.Purge(batch, now, cut);
+        if (_isIncomplete)
+        {
+            KeptRows.WriteSince(batch, now.Database, now.Position.Revision);
+        }
+    }
+
+    /// <summary>The parts of a bulk transaction are never released, because its record is of no use without them.</summary>
+    private static bool IsKept(Key key, Version version) =>
+        version is { IsReplaced: true, Row: not null } && (!version.IsReleased || BulkKeys.IsPart(key.Span));
+
+    private void StageBulk(WriteBatchBuilder batch, View now, uint family)
+    {
+        if (_bulk is null)
+        {
+            return;
+        }
+
+        var record = RecordView.Parse(_bulk);
+        var (header, kept) = (record.Header, _last.Count(one => one.Value.Row is [] && IsKept(one.Key.Key, one.Value)));
+
+        // A disk that has become low since the record was added has cost all kept rows, and these are not needed either.
+        if (kept == 0 || !now.HasKeyspace(header.Keyspace) || !now.HasChangesOf(record))
+        {
+            return;
+        }
+
+        var manifest = BulkManifest.Read(record.Manifest);
+        batch.Expect((int)(kept * (64 + ((long)manifest.Bytes / manifest.Puts))));
+        using var changes = new MutationCursor(now, record);
+        while (changes.Next(out var put))
+        {
+            if (Key.From(put.Key) is var key && IsKept(key, _last[(header.Keyspace, key)]))
+            {
+                batch.Put(family, KeptRows.KeyOf(header.Keyspace, put.Key), RowOf(header, put));
+            }
+        }
     }
 
     private void CompareSince(View now, Revision compared)
@@ -143,16 +212,17 @@ internal sealed class KeptCut
         using var log = now.OpenLog();
         for (var more = log.Seek(compared.Next); more; more = log.Next())
         {
-            ForEachChanged(RecordView.Parse(log.Record), version => version.IsReplaced = true);
+            ForEachChanged(now, RecordView.Parse(log.Record), version => version.IsReplaced = true);
         }
     }
 
-    private void ForEachChanged(in RecordView record, Action<Version> mark)
+    /// <summary>A bulk transaction whose parts are lost is left out: nothing that it has replaced needs to be kept.</summary>
+    private void ForEachChanged(View view, in RecordView record, Action<Version> mark)
     {
-        var reader = new ByteReader(record.MutationBytes);
-        for (var left = record.Header.Keyspace == KeyspaceId.Catalog ? 0 : reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        using var changes = new MutationCursor(view, record, withHidden: true);
+        var isWanted = record.Header.Keyspace != KeyspaceId.Catalog && view.HasChangesOf(record);
+        while (isWanted && changes.Next(out var mutation))
         {
-            var mutation = MutationFormat.Read(ref reader);
             if (mutation.Kind == MutationKind.DeletePrefix)
             {
                 Covered(record.Header.Keyspace, mutation).ForEach(key => mark(_last[key]));
@@ -168,7 +238,7 @@ internal sealed class KeptCut
     private void StageRelease(WriteBatchBuilder batch, uint family)
     {
         _prefixes.ForEach(prefix => KeyspaceRows.DeletePrefix(batch, family, prefix.Keyspace, prefix.Prefix));
-        foreach (var (keyspace, key) in _last.Keys)
+        foreach (var (keyspace, key) in _last.Keys.Where(static one => !BulkKeys.IsPart(one.Key.Span)))
         {
             StorageKeys.WriteData(batch.Delete(family, StorageKeys.KeyspaceBytes + key.Span.Length), keyspace, key.Span);
         }
@@ -195,7 +265,7 @@ internal sealed class KeptCut
                 var more = log.Seek(last.Next);
                 for (; more && log.Revision <= upTo && !step.IsFull; more = log.Next())
                 {
-                    step.Add(RecordView.Parse(log.Record));
+                    step.Add(view, RecordView.Parse(log.Record));
                 }
 
                 last = more && log.Revision <= upTo ? new(log.Revision.Value - 1) : upTo;

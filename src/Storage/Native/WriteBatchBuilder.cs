@@ -14,7 +14,12 @@ internal sealed class WriteBatchBuilder
     private const byte TagPut = 0x05;
     private const byte TagDeleteRange = 0x0E;
 
-    private readonly ByteWriter _writer = new(64 * 1024);
+    private const int InitialBytes = 64 * 1024;
+
+    /// <summary>A buffer that has grown past this, as for a bulk transaction, is not kept for the next batch.</summary>
+    private const int MaxKeptBytes = 16 << 20;
+
+    private ByteWriter _writer = new(InitialBytes);
     private int _count;
 
     public WriteBatchBuilder() => Clear();
@@ -35,10 +40,14 @@ internal sealed class WriteBatchBuilder
 
     public void Clear()
     {
+        _writer = _writer.Capacity > MaxKeptBytes ? new(InitialBytes) : _writer;
         _writer.Clear();
         _writer.Reserve(HeaderBytes).Clear();
         _count = 0;
     }
+
+    /// <summary>Makes room for so many more bytes at once. Growing by doubling could take three times the memory.</summary>
+    public void Expect(int bytes) => _writer.GetSpan(bytes);
 
     /// <summary>Starts a put and returns the span of the key, to fill at once; the value's bytes must follow through <see cref="Value"/>.</summary>
     public Span<byte> BeginPut(uint family, int keyLength)

@@ -81,7 +81,7 @@ public static class LogTruncator
                 var record = RecordView.Parse(cursor.Record);
                 var (keyspace, sequence) = (record.Header.Keyspace, record.Header.Sequence);
                 cuts[keyspace] = (cuts.TryGetValue(keyspace, out var known) ? known.First : sequence, new(sequence, record.KeyspaceChain));
-                kept?.Add(record);
+                kept?.Add(view, record);
                 next = next.Next;
             }
 

@@ -26,6 +26,9 @@ public sealed class ScrubPass(NodeStore store)
     private readonly ArrayBufferWriter<byte> _mutations = new();
     private (Revision Revision, RecordHeader Header) _loaded;
     private int _searchFrom;
+
+    // If that record is a bulk transaction: the record, its manifest unless the parts are lost, and the part that is loaded.
+    private (byte[]? Record, BulkManifest? Manifest, int? Part) _bulk;
     private Part _part = Part.Rows;
     private byte[] _after = [];
     private (Database? Database, Subscription? Subscription) _of;
@@ -161,7 +164,8 @@ public sealed class ScrubPass(NodeStore store)
             return;
         }
 
-        if (!LoadRecord(view, options, row.Revision) || !Makes(keyspace, key[StorageKeys.KeyspaceBytes..], row))
+        var rowKey = key[StorageKeys.KeyspaceBytes..];
+        if (!LoadRecord(view, options, row.Revision) || (LoadPart(view, rowKey) && !Makes(keyspace, rowKey, row)))
         {
             throw Damaged($"A row of keyspace {keyspace} does not match the change-log record of revision {row.Revision}");
         }
@@ -191,6 +195,8 @@ public sealed class ScrubPass(NodeStore store)
             _mutations.ResetWrittenCount();
             _mutations.Write(record.MutationBytes[reader.Offset..]);
             (_loaded, _searchFrom) = ((revision, record.Header), 0);
+            var manifest = record.IsBulk && view.HasChangesOf(record) ? BulkManifest.Read(record.Manifest) : null;
+            _bulk = (record.IsBulk ? record.Bytes.ToArray() : null, manifest, null);
             RecordsLoaded++;
             return true;
         }
@@ -198,6 +204,26 @@ public sealed class ScrubPass(NodeStore store)
         {
             throw Damaged($"The change-log record of revision {revision} cannot be read: {e.Message}");
         }
+    }
+
+    /// <summary>Of a bulk transaction, loads the part that has the key. False if the row cannot be compared with a part.</summary>
+    private bool LoadPart(View view, ReadOnlySpan<byte> key)
+    {
+        if (_bulk.Record is null || _bulk.Manifest is not { } manifest || ValueKeys.Include(key))
+        {
+            return _bulk.Record is null;
+        }
+
+        if (manifest.FindPart(key) is var part && part != _bulk.Part)
+        {
+            using var changes = new MutationCursor(view, RecordView.Parse(_bulk.Record));
+            changes.SkipTo(manifest.Parts[part].FirstKey.Span);
+            _mutations.ResetWrittenCount();
+            _mutations.Write(changes.RestOfPart);
+            (_bulk.Part, _searchFrom) = (part, 0);
+        }
+
+        return true;
     }
 
     private bool Makes(KeyspaceId keyspace, ReadOnlySpan<byte> key, in DataRow row)
@@ -220,7 +246,7 @@ public sealed class ScrubPass(NodeStore store)
                     _searchFrom = from + reader.Offset;
                     return mutation.IsPut && row.IsReference == (mutation.Kind == MutationKind.PutReference) && mutation.Metadata.SequenceEqual(row.Metadata)
                         && (row.IsStub ? row.Stub.Matches(mutation.Value) : mutation.Value.SequenceEqual(row.Value))
-                        && mutation.ExpiresAt(_loaded.Header.LogTime) == row.ExpiresAt;
+                        && mutation.Aged(_bulk.Manifest?.Age ?? TimeSpan.Zero).ExpiresAt(_loaded.Header.LogTime) == row.ExpiresAt;
                 }
             }
         }

@@ -19,10 +19,39 @@ internal static class LoggedValues
         {
             StorageKeys.WriteRevision(key, record.Key);
             using var pinned = Pinned.Get(view.Database, view.ReadOptions, ColumnFamily.Log, key);
-            if (pinned.Found)
+            if (pinned.Found && Undamaged.Read(pinned.Bytes, RecordFormat.IsBulk, $"revision {record.Key}"))
+            {
+                var inOrder = record.OrderBy(i => wanted[i].Key);
+                found += Undamaged.Read(
+                    pinned.Bytes, bytes => TakeBulk(view, bytes, keyspace, wanted, inOrder, values), $"revision {record.Key}");
+            }
+            else if (pinned.Found)
             {
                 var places = record.ToLookup(i => RowCache.HashOf(wanted[i].Key.Span));
                 found += Undamaged.Read(pinned.Bytes, bytes => Take(bytes, keyspace, wanted, places, values), $"revision {record.Key}");
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Reads only the parts that can have the keys.</summary>
+    private static int TakeBulk(
+        View view, ReadOnlySpan<byte> bytes, KeyspaceId keyspace, IReadOnlyList<WantedValue> wanted, IEnumerable<int> inOrder,
+        byte[]?[] values)
+    {
+        var record = RecordView.Parse(bytes);
+        var found = 0;
+        using var changes = new MutationCursor(view, record);
+        foreach (var i in record.Header.Keyspace == keyspace && view.HasChangesOf(record) ? inOrder : [])
+        {
+            changes.SkipTo(wanted[i].Key.Span);
+            var rest = new ByteReader(changes.RestOfPart);
+            if (rest.Remaining > 0 && MutationFormat.Read(ref rest) is { IsPut: true } put && put.Key.SequenceEqual(wanted[i].Key.Span)
+                && wanted[i].Stub.Matches(put.Value))
+            {
+                values[i] = put.Value.ToArray();
+                found++;
             }
         }
 

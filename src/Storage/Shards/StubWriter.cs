@@ -17,6 +17,9 @@ internal sealed class StubWriter(NodeStore store)
 
     public bool HasWritten { get; private set; }
 
+    /// <summary>True if no row of the keyspace that was entered last becomes a stub.</summary>
+    public bool KeepsAll => _kept.IsAll;
+
     public void Begin(View view)
     {
         var map = store.Shards.Of(view);

@@ -163,6 +163,7 @@ public sealed class LogSelection(Subscription subscription, long far = LogSelect
             if (Wants(bytes))
             {
                 destination.WriteBytes(bytes);
+                maxBytes = RecordFormat.IsBulk(bytes) ? 0 : maxBytes;
             }
 
             next = next.Next;
@@ -205,6 +206,7 @@ public sealed class LogSelection(Subscription subscription, long far = LogSelect
             if (isWanted)
             {
                 destination.WriteBytes(bytes);
+                maxBytes = RecordFormat.IsBulk(bytes) ? 0 : maxBytes;
             }
 
             to = cursor.Revision.Next;
@@ -242,6 +244,7 @@ public sealed class LogSelection(Subscription subscription, long far = LogSelect
             }
 
             destination.WriteBytes(bytes);
+            maxBytes = RecordFormat.IsBulk(bytes) ? 0 : maxBytes;
             (to, chain) = (revision.Next, record.LogChain);
             _next[keyspace] = record.Header.Sequence.Next;
             Push(view, heads, keyspace);

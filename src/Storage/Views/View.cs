@@ -68,10 +68,18 @@ public sealed class View : IDisposable
     /// <summary>The same for who reads the key once: it does not push out of memory what others read often.</summary>
     internal PinnedRow GetOnce(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
+        Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
+        StorageKeys.WriteData(dataKey, keyspace, key);
+        return new(GetOnce(ColumnFamily.Data, dataKey));
+    }
+
+    /// <summary>The same for a row of any column family.</summary>
+    internal Pinned GetOnce(ColumnFamily family, scoped ReadOnlySpan<byte> key)
+    {
         var options = CreateScrubOptions();
         try
         {
-            return Get(options, keyspace, key);
+            return Pinned.Get(_database, options, family, key);
         }
         finally
         {
@@ -169,6 +177,28 @@ public sealed class View : IDisposable
 
     /// <summary>Records of one keyspace against their order, checked.</summary>
     public PastCursor OpenPast(KeyspaceId keyspace) => new(this, keyspace);
+
+    /// <summary>
+    /// False for the record of a bulk transaction whose parts are neither in the log nor kept. Kept parts are lost all at once, and later
+    /// ones may be kept again, so the oldest part decides.
+    /// </summary>
+    internal bool HasChangesOf(in RecordView record)
+    {
+        if (!record.IsBulk)
+        {
+            return true;
+        }
+
+        var manifest = Undamaged.Read(record.Manifest, BulkManifest.Read, $"revision {record.Header.Revision}");
+        var (index, oldest) = manifest.Parts.Index().MinBy(static part => part.Item.Revision);
+        if (oldest.Revision >= Progress.Oldest)
+        {
+            return true;
+        }
+
+        using var kept = KeptRows.Get(this, record.Header.Keyspace, BulkKeys.PartOf(manifest.Upload, index).Span);
+        return kept.Found && kept.Row.Revision == oldest.Revision;
+    }
 
     /// <summary>State of a keyspace, or null where there is none, or where this store does not hold it.</summary>
     public KeyspaceState? FindKeyspace(KeyspaceId keyspace) => _known.Find(keyspace) ?? _known.Add(ReadKeyspace(keyspace));

@@ -1,0 +1,34 @@
+using System.IO.Hashing;
+using Quicksilver.Model;
+
+namespace Quicksilver.Storage;
+
+/// <content>The changes of a bulk transaction, which are in the rows of its parts.</content>
+public sealed partial class ApplyBatch
+{
+    /// <summary>More than a row of the write batch adds to its mutation, without the index of expiries.</summary>
+    private const int RowOverheadBytes = 32;
+
+    /// <summary>The row of a part, as the batch sees it.</summary>
+    internal UploadedPart OpenPart(KeyspaceId keyspace, Key key) =>
+        _overlay.TryGet(keyspace, key.Span, out var staged) ? new(staged) : new(Base.GetOnce(keyspace, key.Span));
+
+    private void StageBulk(in RecordHeader header, BulkManifest manifest)
+    {
+        // Invariant: no command is judged after this in the same batch, so nothing asks for these rows.
+        TrackRows = false;
+        var bytes = _stubs.KeepsAll ? manifest.Bytes : 0;
+        _batch.Expect(bytes + (RowOverheadBytes * (manifest.Puts + manifest.Deletes + manifest.Parts.Count)));
+        for (var i = 0; i < manifest.Parts.Count; i++)
+        {
+            using var part = OpenPart(header.Keyspace, BulkKeys.PartOf(manifest.Upload, i));
+            if (!part.Found || XxHash3.HashToUInt64(part.Command) != manifest.Parts[i].Hash)
+            {
+                throw new StorageException(
+                    StorageFault.Corrupt, $"Part {i} of the bulk transaction of revision {header.Revision} is missing or corrupted.");
+            }
+
+            StageMutations(header, CommandView.Parse(part.Command).MutationBytes, manifest.Age);
+        }
+    }
+}
