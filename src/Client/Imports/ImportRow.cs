@@ -2,18 +2,6 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>What an import has found out about a row.</summary>
-internal enum RowOutcome
-{
-    Unchanged,
-    Added,
-    Changed,
-    Deleted,
-
-    /// <summary>The row is put, and the caller may not know what its key had.</summary>
-    Uncompared,
-}
-
 /// <summary>One row of an import.</summary>
 /// <param name="Line">Its place in the input, at which an import can be resumed.</param>
 internal sealed record ImportRow(Mutation Mutation, long Line)

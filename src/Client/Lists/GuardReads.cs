@@ -6,6 +6,19 @@ namespace Quicksilver.Client;
 /// <summary>The reads by which a client learns the guards of a keyspace.</summary>
 internal static class GuardReads
 {
+    /// <summary>A decorator of the application usually passes our history on. Null for a fake.</summary>
+    public static KeyspaceClient? FindOwnKeyspace(IKeyspace keyspace)
+    {
+        try
+        {
+            return (keyspace.History as KeyspaceHistory)?.Keyspace;
+        }
+        catch (Exception e) when (e is NotSupportedException or NotImplementedException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Null if the caller may not write.</summary>
     public static async Task<DeleteAllowance?> AskHubAsync(KeyspaceClient keyspace, bool countsKeys, CancellationToken cancellation)
     {
