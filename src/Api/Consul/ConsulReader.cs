@@ -10,6 +10,8 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     /// <summary>Longest time for the pages of a list to be brought to one revision.</summary>
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromSeconds(10);
 
+    private const int MaxAttempts = 3;
+
     private readonly IKeyspace _keyspace = client.Keyspace(name);
 
     /// <summary>The current position. Throws if the caller may not make the query.</summary>
@@ -30,6 +32,22 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
             return await ProbeAsync(scope, cancellation).ConfigureAwait(false);
         }
 
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            rows.Clear();
+            if (await TryReadAsync(scope, rows, cancellation).ConfigureAwait(false) is { } position)
+            {
+                await rows.LoadAsync(cancellation).ConfigureAwait(false);
+                return position;
+            }
+        }
+
+        throw ChangedMeanwhile();
+    }
+
+    /// <summary>Null if the watch does not deliver the changes between the pages, such as those of a large bulk transaction.</summary>
+    private async Task<LogPosition?> TryReadAsync(ConsulScope scope, ConsulRows rows, CancellationToken cancellation)
+    {
         LogPosition? first = null;
         var last = LogPosition.None;
         foreach (var prefix in scope.Prefixes)
@@ -49,9 +67,7 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
             while (!cursor.IsEmpty);
         }
 
-        var position = first == last ? last : await CatchUpAsync(scope, rows, first!.Value, last, cancellation).ConfigureAwait(false);
-        await rows.LoadAsync(cancellation).ConfigureAwait(false);
-        return position;
+        return first == last ? last : await CatchUpAsync(scope, rows, first!.Value, last, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -76,7 +92,7 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     }
 
     /// <summary>Applies the changes that were made between the first page and the last, so that the client never sees a part of a transaction.</summary>
-    private async Task<LogPosition> CatchUpAsync(
+    private async Task<LogPosition?> CatchUpAsync(
         ConsulScope scope, ConsulRows rows, LogPosition first, LogPosition last, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(MaxCatchUp, time);
@@ -88,6 +104,11 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
             {
                 await foreach (var told in WatchAsync(scope, keyspace, first, stop.Token).ConfigureAwait(false))
                 {
+                    if (told is WatchEvent.TooOld)
+                    {
+                        return null;
+                    }
+
                     foreach (var change in (told as WatchEvent.Changed)?.Changes.Where(query.IsAffectedBy) ?? [])
                     {
                         rows.Apply(change, query.IsKeysOnly);
@@ -105,8 +126,11 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
             // This node lags behind the hub, from which the pages came.
         }
 
-        throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The keys changed while they were read, and this node does not have all of these changes. Try again.");
+        throw ChangedMeanwhile();
     }
+
+    private static QuicksilverException ChangedMeanwhile() => new(
+        QuicksilverErrorCode.Unavailable, "The keys changed while they were read, and this node cannot apply these changes. Try again.");
 
     /// <summary>Unlike other watches, it throws its first error and does not retry.</summary>
     public async IAsyncEnumerable<WatchEvent> WatchAsync(

@@ -38,6 +38,12 @@ internal sealed class ConsulRows(Action<long> take)
         _rows.Add(key, entry);
     }
 
+    public void Clear()
+    {
+        _rows.Clear();
+        _bytes = 0;
+    }
+
     public void Apply(Change change, bool isKeysOnly)
     {
         switch (change)

@@ -24,7 +24,11 @@ internal static class UndoCommand
         var prefix = new Option<string?>("--prefix") { Description = "Instead of a key: all keys with this prefix" };
         var key = new Option<string?>("--key") { Description = "For one key that ends with a slash" };
         var to = Moment.Option("--to", "State to go back to, as the stable copy served it if the keyspace is staged");
-        to.Required = true;
+        var change = new Option<long?>("--change")
+        {
+            Description = "Instead of --to: only the transaction or import of this revision, as qs audit shows it", HelpName = "REVISION",
+            Validators = { Checks.AtLeast(1) },
+        };
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it the changes are only shown, with their values" };
         var unchangedSince = new Option<long?>("--if-unchanged-since")
         {
@@ -36,28 +40,29 @@ internal static class UndoCommand
         return add(
             new Verb(
                 "undo", Needs.Write, "Sets a key, or all keys with a prefix, back to an earlier state",
-                "qs undo flags checkout --to 15m", "qs undo flags shop/ --to 15m --yes")
+                "qs undo flags checkout --to 15m", "qs undo flags shop/ --to 15m --yes", "qs undo prices --change 5210")
             {
-                keyspace, keys, prefix, key, to, yes, unchangedSince, inParts, overrideGuard, now,
+                keyspace, keys, prefix, key, to, change, yes, unchangedSince, inParts, overrideGuard, now,
             },
             async (parsed, run) =>
             {
-                var scope = UndoScope.Of(parsed.GetValue(keys), parsed.GetValue(key), parsed.GetValue(prefix));
-                var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
-                var history = (KeyspaceHistory)target.Keyspace.History;
-                var moment = parsed.GetRequiredValue(to)!;
-                var revision = await Moment.FindAsync(moment, history, run.Cancellation);
-                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, scope, moment);
-                var plan = await history.PlanUndoAsync(scope.Start, revision, mayNameWrite: Moment.IsRevision(moment), run.Cancellation);
-                Moment.ThrowIfFuture(plan);
-                var staged = await history.FindStagedAsync(run.Cancellation);
-                if (staged is not null)
+                var (moment, revision) = (parsed.GetValue(to), parsed.GetValue(change));
+                if ((moment is null) == (revision is null) || (moment is null && parsed.GetValue(now)))
                 {
-                    await run.Errors.WriteLineAsync(
-                        $"qs: '{staged.Name}' is staged, so keys go back only to values that its stable copy has served.");
+                    throw new ArgumentException((moment is null) == (revision is null)
+                        ? "Give either --to or --change."
+                        : "--now needs --to, which restores only values that have passed all rings.");
                 }
 
-                plan = await scope.NarrowAsync(run, target.Keyspace, plan);
+                var scope = (parsed.GetValue(keys), parsed.GetValue(key), parsed.GetValue(prefix), moment) is (null, null, null, null)
+                    ? new UndoScope("", IsPrefix: true)
+                    : UndoScope.Of(parsed.GetValue(keys), parsed.GetValue(key), parsed.GetValue(prefix));
+                var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
+                var history = (KeyspaceHistory)target.Keyspace.History;
+                var staged = await history.FindStagedAsync(run.Cancellation);
+                var plan = moment is null
+                    ? await UndoOfChange.PlanAsync(run, history, scope, new(revision!.Value))
+                    : await PlanToAsync(run, target.Keyspace, staged, scope, moment);
                 plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, scope, plan);
                 history.ThrowIfOfCertificates(plan);
                 await ThrowIfSegmentIsLostAsync(run, target, staged, plan);
@@ -76,6 +81,22 @@ internal static class UndoCommand
 
                 return await UndoAsync(run, target, plan with { OverrideGuard = parsed.GetValue(overrideGuard) }, parsed.GetValue(inParts));
             });
+    }
+
+    private static async Task<UndoPlan> PlanToAsync(Invocation run, IKeyspace keyspace, StagedPast? staged, UndoScope scope, string moment)
+    {
+        var history = (KeyspaceHistory)keyspace.History;
+        var revision = await Moment.FindAsync(moment, history, run.Cancellation);
+        await ThrowIfStagedAsync(run, keyspace.Name.Value, scope, moment);
+        var plan = await history.PlanUndoAsync(scope.Start, revision, mayNameWrite: Moment.IsRevision(moment), run.Cancellation);
+        Moment.ThrowIfFuture(plan);
+        if (staged is not null)
+        {
+            await run.Errors.WriteLineAsync(
+                $"qs: '{staged.Name}' is staged, so keys go back only to values that its stable copy has served.");
+        }
+
+        return await scope.NarrowAsync(run, keyspace, plan);
     }
 
     /// <summary>A key that was created and deleted again needs no undo, but readers may still have it.</summary>

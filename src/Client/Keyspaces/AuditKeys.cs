@@ -30,13 +30,14 @@ internal static class AuditKeys
                 ? found.Changes
                 : throw new QuicksilverException(
                     QuicksilverErrorCode.TooOld,
-                    $"While the keys of revision {entry.Revision} were read, the change log was truncated or your rights changed. Try again.");
+                    $"While the keys of revision {entry.Revision} were read, the change log was truncated or your rights changed.");
         }
     }
 
     /// <summary>The entry with all its keys, as <see cref="ReadAsync"/> finds them.</summary>
-    public static async ValueTask<AuditEntry> CompleteAsync(ICatalog catalog, AuditFilter filter, AuditEntry entry, CancellationToken cancellation) =>
-        entry.Changes.Count == entry.ChangeCount
-            ? entry
-            : entry with { Changes = await ReadAsync(catalog, filter, entry, cancellation).ToListAsync(cancellation).ConfigureAwait(false) };
+    public static async ValueTask<AuditEntry> CompleteAsync(
+        ICatalog catalog, AuditFilter filter, AuditEntry entry, CancellationToken cancellation) => entry with
+        {
+            Changes = await ReadAsync(catalog, filter, entry, cancellation).ToListAsync(cancellation).ConfigureAwait(false),
+        };
 }

@@ -40,10 +40,10 @@ public sealed record AuditRequest(
     /// <summary>True to name every key of a revision.</summary>
     [Id(5)] internal bool WithAllKeys { get; init; }
 
-    /// <summary>True if the caller fetches the keys of a bulk transaction with <see cref="KeysAfter"/>, so the first ones suffice.</summary>
+    /// <summary>True if the caller fetches the keys of a bulk transaction with <see cref="KeysAfter"/>.</summary>
     [Id(6)] internal bool PagesKeys { get; init; }
 
-    /// <summary>If it is not empty, the answer has only a page of the keys after this one, of the bulk transaction <see cref="UpTo"/>.</summary>
+    /// <summary>If set, the answer is one page of the keys after this one, of the bulk transaction <see cref="UpTo"/>.</summary>
     [Id(7)] internal Payload KeysAfter { get; init; }
 
     /// <summary>Only keys with this prefix are named and counted. An older node ignores it.</summary>

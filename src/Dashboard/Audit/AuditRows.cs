@@ -6,106 +6,88 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>
-/// Reads one page of the audit for people. An import is one row, and hidden steps of rollouts do not count towards the limit. If other
-/// writes came between the batches of an import, the next page can repeat its older batches, which the browser leaves out.
+/// Reads one page of the audit for people. The batches of an import are one row, and hidden steps of rollouts do not count towards the
+/// limit. The next page can have more batches of a row, and can repeat some. The browser adds them to that row.
 /// </summary>
 internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, KeyspaceSummaries summaries, DashboardOptions options)
 {
-    /// <summary>Of one answer, and a power of two. They hold the names of about a million keys.</summary>
     private const int MaxPages = 64;
 
-    /// <summary>After these pages, the complete rows are sent, so that a month of nightly imports does not delay the first row.</summary>
+    /// <summary>After these pages no row is added, so that a month of nightly imports does not delay the first row.</summary>
     private const int QuickPages = 8;
 
     private const int PageSize = 500;
 
+    /// <summary>How far an answer searches for earlier batches of its rows, so that their counts are usually complete at once.</summary>
+    private static readonly TimeSpan s_readAhead = TimeSpan.FromMinutes(5);
+
     private readonly Dictionary<string, KeyspaceSummary?> _keyspaces = [];
 
-    internal sealed record Part(long Revision, int ChangeCount);
+    internal sealed record Part(long Revision, int ChangeCount, int? PutCount, int? DeleteCount, string? OverriddenGuards);
 
-    /// <param name="Parts">All revisions of the row, the newest first.</param>
+    /// <param name="Parts">The revisions of the row, the newest first.</param>
     internal sealed record Group(List<Part> Parts, bool IsStep, bool MayUndo);
 
     /// <summary>Returns the newest entry of each row, and the group of each.</summary>
-    /// <param name="narrow">Returns what is shown of an entry, or null if the entry does not match.</param>
-    public async Task<(AuditPage Page, List<Group> Groups)> ReadAsync(
-        AuditFilter filter, DateTimeOffset from, Func<AuditEntry, AuditEntry?> narrow, bool withSteps) =>
-        await TryReadAsync(filter, from, narrow, withSteps).ConfigureAwait(false)
-        ?? (await TryReadAsync(filter with { WithAllKeys = true }, from, narrow, withSteps).ConfigureAwait(false))!.Value;
-
-    /// <summary>Returns null if the filter asks only for the first keys of each entry, and the rows depend on the other keys.</summary>
-    private async Task<(AuditPage Page, List<Group> Groups)?> TryReadAsync(
-        AuditFilter filter, DateTimeOffset from, Func<AuditEntry, AuditEntry?> narrow, bool withSteps)
+    public async Task<(AuditPage Page, List<Group> Groups)> ReadAsync(AuditFilter filter, AuditMatcher matcher, bool withSteps)
     {
-        var (matches, limit) = (new List<AuditEntry>(), filter.Limit);
-        var shown = new Dictionary<Revision, AuditEntry>();
-        var page = new AuditPage([], filter.Before, null);
-        List<ChangeGroup> all = [];
-        for (var pages = 0; pages < MaxPages; pages++)
+        var rows = new OrderedDictionary<object, List<AuditEntry>>();
+        var (limit, reached, page) = (filter.Limit, DateTimeOffset.MaxValue, new AuditPage([], filter.Before, null));
+        Revision? next = null;
+        for (var pages = 1; pages <= MaxPages; pages++)
         {
             page = await client.Catalog
                 .ReadAuditPageAsync(filter with { Before = page.Next, Limit = PageSize }, context.RequestAborted)
                 .ConfigureAwait(false);
-            foreach (var entry in page.Entries.Where(entry => entry.CommittedAt >= from))
+            foreach (var entry in page.Entries)
             {
-                if (narrow(entry) is { } match && (withSteps || !await IsStepAsync(entry).ConfigureAwait(false)))
+                if ((reached = entry.CommittedAt) < matcher.From || matcher.IsExhausted)
                 {
-                    shown.Add(entry.Revision, match);
-                    matches.Add(entry);
+                    page = new([], reached < matcher.From ? null : entry.Revision.Next, null);
+                    break;
+                }
+
+                var row = rows.GetValueOrDefault(entry.ChangeId);
+                if ((row is null && next is not null) || (!withSteps && await IsStepAsync(entry).ConfigureAwait(false))
+                    || await matcher.NarrowAsync(client.Catalog, filter, entry, context.RequestAborted).ConfigureAwait(false)
+                        is not { } match)
+                {
+                    continue;
+                }
+
+                if (row is not null)
+                {
+                    row.Add(match);
+                }
+                else if (rows.Count < limit)
+                {
+                    rows.Add(entry.ChangeId, [match]);
+                }
+                else
+                {
+                    next = entry.Revision.Next;
                 }
             }
 
-            var reached = page.Entries is [.., var oldest] ? oldest.CommittedAt : DateTimeOffset.MaxValue;
-            page = reached < from ? new([], null, null) : page;
-
-            // Grouping reads all keys so far. So it is repeated only when their number has doubled, and not within the newest import.
-            var isWithinImport = pages + 1 < MaxPages && matches is [var newest, var second, ..] && ChangeGroup.IsBatch(second)
-                && newest.CommittedAt - reached <= ChangeGroup.MaxPause;
-            if (page.Next is not null && (isWithinImport || !int.IsPow2(pages + 1)))
+            next ??= pages >= QuickPages && rows.Count > 0 ? page.Next : null;
+            var mayGrow = rows.Values.Any(row => row[^1].Batch is not null && row[^1].CommittedAt - reached <= s_readAhead);
+            if (page.Next is null || matcher.IsExhausted || (next is not null && !mayGrow))
             {
-                continue;
-            }
-
-            if (!filter.WithAllKeys && matches.Exists(IsCut) && ChangeGroup.NeedsAllKeys(matches))
-            {
-                return null;
-            }
-
-            all = ChangeGroup.Of(matches);
-            var complete = all.TakeWhile(group => page.Next is null || !MayBeginBefore(group, reached)).Count();
-            if (page.Next is null || complete > limit || (complete > 0 && pages + 1 >= QuickPages))
-            {
-                limit = Math.Min(limit, complete);
                 break;
             }
         }
 
-        var (entries, groups) = (new List<AuditEntry>(), new List<Group>());
-        foreach (var group in all.Take(limit))
+        var groups = new List<Group>();
+        foreach (var row in rows.Values)
         {
-            var parts = group.Entries.ConvertAll(entry => shown[entry.Revision]);
-            var guards = parts.SelectMany(part => part.OverriddenGuards?.Split(' ') ?? []).Distinct().ToList();
-            entries.Add(parts[0] with { OverriddenGuards = guards.Count == 0 ? null : string.Join(' ', guards) });
-            var isStep = await IsStepAsync(group.Entries[0]).ConfigureAwait(false);
-            var editable = isStep ? [] : await FindUndoablePrefixesAsync(group).ConfigureAwait(false);
-            var mayUndo = editable.Exists(
-                prefix => group.Entries.SelectMany(entry => entry.Changes).Any(change => change.Key.Span.StartsWith(prefix.Span)));
-            if (!mayUndo && editable.Count > 0 && !filter.WithAllKeys && group.Entries.Exists(IsCut))
-            {
-                return null;
-            }
-
-            groups.Add(new(parts.ConvertAll(part => new Part(part.Revision.Value, part.ChangeCount)), isStep, mayUndo));
+            var isStep = await IsStepAsync(row[0]).ConfigureAwait(false);
+            var parts = row.ConvertAll(
+                part => new Part(part.Revision.Value, part.ChangeCount, part.PutCount, part.DeleteCount, part.OverriddenGuards));
+            groups.Add(new(parts, isStep, !isStep && await MayUndoAsync(row).ConfigureAwait(false)));
         }
 
-        page = all.Count > limit ? new([], all[limit].Entries[0].Revision.Next, null) : page;
-        return (page with { Entries = entries }, groups);
+        return (new([.. rows.Values.Select(row => row[0])], next ?? page.Next, next is null ? page.RetainedFrom : null), groups);
     }
-
-    private static bool IsCut(AuditEntry entry) => entry.Changes.Count < entry.ChangeCount;
-
-    private static bool MayBeginBefore(ChangeGroup group, DateTimeOffset time) =>
-        ChangeGroup.IsBatch(group.Oldest) && group.Oldest.CommittedAt - time <= ChangeGroup.MaxPause;
 
     /// <summary>Whether the hub made the change for a rollout.</summary>
     private async ValueTask<bool> IsStepAsync(AuditEntry entry)
@@ -124,21 +106,17 @@ internal sealed class AuditRows(HttpContext context, IQuicksilverClient client, 
         }
 
         // In a cluster with principals, only the hub sets a key without a name.
-        var isFilling = context.Features.Get<CallerRights>() is not null && entry.Changes.Any(change => change.Kind == ChangeKind.Put);
+        var isFilling = context.Features.Get<CallerRights>() is not null
+            && (entry.PutCount > 0 || entry.Changes.Any(change => change.Kind == ChangeKind.Put));
         return entry.Keyspace != RolloutNames.Next(keyspace.Name) || IsOfCatalog(entry) || isFilling;
     }
 
-    private async ValueTask<List<ReadOnlyMemory<byte>>> FindUndoablePrefixesAsync(ChangeGroup group)
-    {
-        if (!options.MayWrite || IsOfCatalog(group.Oldest)
-            || await FindAsync(group.Oldest.Keyspace).ConfigureAwait(false) is not { } keyspace
-            || keyspace.Source != group.Oldest.Keyspace || UndoRights.ProblemOf(keyspace, options) is not null)
-        {
-            return [];
-        }
-
-        return UndoRights.EditablePrefixes(keyspace);
-    }
+    /// <summary>A row that names only its first keys may have others that the caller can edit. Its preview tells.</summary>
+    private async ValueTask<bool> MayUndoAsync(List<AuditEntry> row) =>
+        options.MayWrite && !IsOfCatalog(row[0]) && await FindAsync(row[0].Keyspace).ConfigureAwait(false) is { } keyspace
+        && keyspace.Source == row[0].Keyspace && UndoRights.ProblemOf(keyspace, options) is null
+        && UndoRights.EditablePrefixes(keyspace).Exists(prefix => row.Exists(
+            entry => entry.Changes.Count < entry.ChangeCount || entry.Changes.Any(change => change.Key.Span.StartsWith(prefix.Span))));
 
     private static bool IsOfCatalog(AuditEntry entry) => entry.Changes[0].Kind >= ChangeKind.KeyspaceCreated;
 

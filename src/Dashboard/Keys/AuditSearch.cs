@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -15,9 +14,6 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
     private const int PageSize = 500;
     private const int MaxPages = 20;
 
-    /// <summary>Of one revision, unless all are asked for.</summary>
-    private const int MaxShownChanges = 20;
-
     /// <summary>An answer ends with the revision that reaches this number of changes.</summary>
     private const int MaxChanges = 5_000;
 
@@ -26,19 +22,25 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
     private async Task AnswerAsync(RouteCall call)
     {
         var asked = new Parameters(call.Context, call.Target.Query);
-        var search = new Search(
-            asked.Text("by") ?? "", asked.Text("key") ?? "", TimeOf(asked, "from") ?? DateTimeOffset.MinValue,
-            TimeOf(asked, "until") ?? DateTimeOffset.MaxValue, asked.Number("limit", 50, PageSize), asked.Flag("allChanges"));
-        var filter = new AuditFilter { Keyspace = asked.Text("keyspace"), Before = asked.Revision("before") };
+        var matcher = new AuditMatcher(
+            asked.Text("by") ?? "", asked.Text("key") ?? "", asked.Number("changes", AuditMatcher.FirstChanges, Limits.MaxBulkMutations))
+        {
+            From = TimeOf(asked, "from") ?? DateTimeOffset.MinValue, Until = TimeOf(asked, "until") ?? DateTimeOffset.MaxValue,
+        };
+        var filter = new AuditFilter
+        {
+            Keyspace = asked.Text("keyspace"), Before = asked.Revision("before"), Batch = asked.Text("batch"),
+            Limit = asked.Number("limit", 50, PageSize),
+        };
         var (asRows, withSteps) = (asked.Flag("rows"), asked.Flag("steps"));
         asked.ThrowIfUnknown();
         var client = await clients.OpenAsync(call.Context, asked.Session(), writes: 0).ConfigureAwait(false);
-        var end = filter.Before ?? await search.FindEndAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false);
-        filter = filter with { Before = end, Limit = search.Limit, WithAllKeys = search.WithAllChanges || search.Key != "" };
+        var end = filter.Before ?? await FindEndAsync(client.Catalog, filter, matcher.Until, call.Cancellation).ConfigureAwait(false);
+        filter = filter with { Before = end, WithAllKeys = matcher.NeedsAllKeys };
         var rows = new AuditRows(call.Context, client, summaries, options);
         var (page, groups) = asRows
-            ? await rows.ReadAsync(filter, search.From, search.Narrow, withSteps).ConfigureAwait(false)
-            : (await search.RunAsync(client.Catalog, filter, call.Cancellation).ConfigureAwait(false), []);
+            ? await rows.ReadAsync(filter, matcher, withSteps).ConfigureAwait(false)
+            : (await SearchAsync(client.Catalog, filter, matcher, call.Cancellation).ConfigureAwait(false), []);
         await call.WriteAsync(JsonText.Of(json =>
         {
             json.WriteStartArray("revisions");
@@ -60,77 +62,60 @@ internal sealed class AuditSearch(ClusterClients clients, KeyspaceSummaries summ
             && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time
         : throw new BadRequestException($"'{name}' must be a time, such as 2030-01-07T09:00:00Z.");
 
-    /// <param name="Until">The first time that is not in the period.</param>
-    private sealed record Search(string By, string Key, DateTimeOffset From, DateTimeOffset Until, int Limit, bool WithAllChanges)
+    private static async Task<AuditPage> SearchAsync(
+        ICatalog catalog, AuditFilter filter, AuditMatcher matcher, CancellationToken cancellation)
     {
-        public async Task<AuditPage> RunAsync(ICatalog catalog, AuditFilter filter, CancellationToken cancellation)
+        var (limit, found, changes) = (filter.Limit, new List<AuditEntry>(), 0);
+        filter = filter with { Limit = matcher.IsFiltered ? PageSize : limit + 1 };
+        for (var pages = 1; ; pages++)
         {
-            var isFiltered = By != "" || Key != "" || Until != DateTimeOffset.MaxValue;
-            filter = filter with { Limit = isFiltered ? PageSize : Limit + 1 };
-            var (found, changes) = (new List<AuditEntry>(), 0);
-            for (var pages = 1; ; pages++)
+            var page = await catalog.ReadAuditPageAsync(filter, cancellation).ConfigureAwait(false);
+            foreach (var entry in page.Entries)
             {
-                var page = await catalog.ReadAuditPageAsync(filter, cancellation).ConfigureAwait(false);
-                foreach (var entry in page.Entries)
+                if (entry.CommittedAt < matcher.From || found.Count == limit || changes >= MaxChanges || matcher.IsExhausted)
                 {
-                    if (entry.CommittedAt < From || found.Count == Limit || changes >= MaxChanges)
-                    {
-                        return new(found, entry.CommittedAt < From ? null : entry.Revision.Next, null);
-                    }
-
-                    if (Narrow(entry) is { } match)
-                    {
-                        found.Add(match);
-                        changes += match.Changes.Count;
-                    }
+                    return new(found, entry.CommittedAt < matcher.From ? null : entry.Revision.Next, null);
                 }
 
-                if (page.Next is null || pages == MaxPages)
+                if (await matcher.NarrowAsync(catalog, filter, entry, cancellation).ConfigureAwait(false) is { } match)
                 {
-                    return page with { Entries = found };
-                }
-
-                filter = filter with { Before = page.Next };
-            }
-        }
-
-        /// <summary>With only the changes of the wanted keys; null if it does not match.</summary>
-        public AuditEntry? Narrow(AuditEntry entry)
-        {
-            var isByWanted = Author.Shown(entry.Principal ?? "").Contains(Author.Shown(By), StringComparison.OrdinalIgnoreCase)
-                || Author.Matches(Encoding.UTF8.GetBytes(entry.Principal ?? ""), Encoding.UTF8.GetBytes(By));
-            var changes = Key == ""
-                ? entry.Changes
-                : [.. entry.Changes.Where(change => Encoding.UTF8.GetString(change.Key.Span).Contains(Key, StringComparison.OrdinalIgnoreCase))];
-            return entry.CommittedAt >= Until || !isByWanted || changes is [] ? null : entry with
-            {
-                Changes = WithAllChanges ? changes : [.. changes.Take(MaxShownChanges)], ChangeCount = Key == "" ? entry.ChangeCount : changes.Count,
-            };
-        }
-
-        /// <summary>A binary search. Invariant: all changes from the result on are after the period. Null for the end of the log.</summary>
-        public async Task<Revision?> FindEndAsync(ICatalog catalog, AuditFilter filter, CancellationToken cancellation)
-        {
-            Revision? end = null;
-            for (var low = 0L; Until != DateTimeOffset.MaxValue && !(end?.Value - low <= PageSize);)
-            {
-                var probe = end is { Value: var high } ? new Revision(low + ((high - low) / 2)) : end;
-                var page = await catalog.ReadAuditPageAsync(filter with { Before = probe, Limit = 1 }, cancellation).ConfigureAwait(false);
-                if (page.Entries is [var newest] && newest.CommittedAt >= Until)
-                {
-                    end = newest.Revision;
-                }
-                else if (probe is { } earlier)
-                {
-                    low = earlier.Value;
-                }
-                else
-                {
-                    break;
+                    found.Add(match);
+                    changes += match.Changes.Count;
                 }
             }
 
-            return end;
+            if (page.Next is null || pages == MaxPages || found.Count == limit)
+            {
+                return page with { Entries = found };
+            }
+
+            filter = filter with { Before = page.Next };
         }
+    }
+
+    /// <summary>A binary search. Invariant: all changes from the result on are after the period. Null for the end of the log.</summary>
+    private static async Task<Revision?> FindEndAsync(
+        ICatalog catalog, AuditFilter filter, DateTimeOffset until, CancellationToken cancellation)
+    {
+        Revision? end = null;
+        for (var low = 0L; until != DateTimeOffset.MaxValue && !(end?.Value - low <= PageSize);)
+        {
+            var probe = end is { Value: var high } ? new Revision(low + ((high - low) / 2)) : end;
+            var page = await catalog.ReadAuditPageAsync(filter with { Before = probe, Limit = 1 }, cancellation).ConfigureAwait(false);
+            if (page.Entries is [var newest] && newest.CommittedAt >= until)
+            {
+                end = newest.Revision;
+            }
+            else if (probe is { } earlier)
+            {
+                low = earlier.Value;
+            }
+            else
+            {
+                break;
+            }
+        }
+
+        return end;
     }
 }

@@ -106,7 +106,7 @@ internal sealed class KeyLists(ClusterClients clients) : IRoutes
         AuditEntry? change = null;
         try
         {
-            var filter = new AuditFilter { Keyspace = keyspace.Name.Value, Before = entry.Revision.Next, Limit = 1 };
+            var filter = new AuditFilter { Keyspace = keyspace.Name.Value, Before = entry.Revision.Next, Limit = 1, Prefix = key.Memory };
             var page = await query.Client.Catalog.ReadAuditPageAsync(filter, cancellation).ConfigureAwait(false);
             change = page.Entries.FirstOrDefault(one => one.Revision == entry.Revision);
             if (change is not { Principal: null } || RolloutNames.AsNext(keyspace.Name.Value) is not { } staged)

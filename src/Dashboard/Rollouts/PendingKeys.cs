@@ -66,13 +66,19 @@ internal sealed class PendingKeys(IQuicksilverClient client, KeyspaceSummary sta
     /// <summary>The last writes of some keys, as far as the caller may see their authors.</summary>
     public async Task<KeyWrites> FindWritesAsync(IEnumerable<Key> keys)
     {
-        var (writes, missing) = (new KeyWrites(), keys.ToList());
+        var (writes, missing) = (new KeyWrites(), keys.ToHashSet());
         var filter = new AuditFilter { Keyspace = Next, Limit = 1_000, WithAllKeys = true };
         for (var pages = 0; pages < MaxAuditPages && missing.Count > 0; pages++)
         {
             var page = await ReadAuditAsync(filter).ConfigureAwait(false);
-            writes.Add(page.Entries);
-            missing.RemoveAll(key => writes.Find(key) is not null);
+            foreach (var entry in page.Entries)
+            {
+                // The keys of a bulk transaction cost requests. One that has passed all rings has no pending key.
+                var isRead = entry.Changes.Count == entry.ChangeCount || entry.Revision.Value > state.Finished;
+                await writes.AddAsync(client.Catalog, filter, isRead ? [entry] : [], missing.Contains, cancellation).ConfigureAwait(false);
+            }
+
+            missing.RemoveWhere(key => writes.Find(key) is not null);
             if (page.Next is not { } next || next.Value <= state.Finished)
             {
                 break;

@@ -20,10 +20,8 @@ internal sealed class UndoRoutes(
     public IEnumerable<Route> Routes => [Route.Change("/api/undo/{keyspace}/{step}", AdminOperation.Connect, AnswerAsync)];
 
     /// <param name="Revision">Any revision of the change.</param>
-    /// <param name="Scope"><c>revision</c>, <c>change</c> or <c>series</c>, as in <see cref="ChangeContext"/>.</param>
     private sealed record Request(
-        long Revision, string Scope = "change", bool Overwrites = false, string? Digest = null, bool OverridesGuard = false,
-        bool AcceptsUnserved = false);
+        long Revision, bool Overwrites = false, string? Digest = null, bool OverridesGuard = false, bool AcceptsUnserved = false);
 
     private sealed record ValuesRequest(Target[] Keys, ViewerZone? Zone = null);
 
@@ -68,25 +66,19 @@ internal sealed class UndoRoutes(
         }
 
         var (history, stop) = (client.HistoryOf(keyspace.Source), call.Rest == "run" ? lifetime.ApplicationStopping : call.Cancellation);
-        var found = await ChangeContext.ReadAsync(client.Catalog, keyspace.Source, new(request.Revision), stop).ConfigureAwait(false);
-        var change = request.Scope switch
-        {
-            "revision" => [found.Entry],
-            "change" => found.Change,
-            "series" => found.Series,
-            _ => throw new BadRequestException("'scope' must be revision, change or series."),
-        };
-        var undo = await ChangeUndo.PlanAsync(client, keyspace, change, found.All, request.Overwrites, time.GetUtcNow(), stop)
+        var change = await LoggedChange.ReadAsync(client.Catalog, history, new(request.Revision), ChangeUndo.MaxKeys, stop)
             .ConfigureAwait(false);
+        var undo = await ChangeUndo.PlanAsync(client, keyspace, change, request.Overwrites, time.GetUtcNow(), stop).ConfigureAwait(false);
         var digest = undo.Digest($"{client.Session?.Position.History}");
         if (call.Rest == "preview")
         {
-            var mayBeCut = found.IsAtLogStart && !await IsStartRetainedAsync(history, change[^1], stop).ConfigureAwait(false);
-            await call.WriteAsync(PageQuery.ToJson(Describe(keyspace, found, undo, digest, mayBeCut))).ConfigureAwait(false);
+            var isInBatches = undo.Plan.Steps.Count > Limits.MaxConditions
+                && !await history.Keyspace.SupportsBulkAsync(stop).ConfigureAwait(false);
+            await call.WriteAsync(PageQuery.ToJson(Describe(keyspace, change, undo, digest, isInBatches))).ConfigureAwait(false);
             return;
         }
 
-        var what = $"undo of revisions {change[^1].Revision} to {change[0].Revision}";
+        var what = $"undo of revisions {change.Entries[^1].Revision} to {change.Entries[0].Revision}";
         if (digest != request.Digest)
         {
             log.Write(new(call.By, what, keyspace.Source, [], null), nameof(WriteOutcome.NotCommitted));
@@ -103,12 +95,12 @@ internal sealed class UndoRoutes(
             .RunAsync(undo.Plan with { OverrideGuard = request.OverridesGuard }, stop).ConfigureAwait(false);
     }
 
-    private static object Describe(KeyspaceSummary keyspace, ChangeContext found, ChangeUndo undo, string digest, bool mayBeCut) => new
+    private static object Describe(KeyspaceSummary keyspace, LoggedChange change, ChangeUndo undo, string digest, bool isInBatches) => new
     {
-        keyspace.Name, keyspace.IsStaged, By = found.Entry.Principal, Digest = digest, MayBeCut = mayBeCut,
+        keyspace.Name, keyspace.IsStaged, By = change.Entries[0].Principal, Digest = digest, change.MayBeCut, IsInBatches = isInBatches,
         undo.Warnings, undo.SeesPushes, IsHeld = KeyspaceSummaries.StateOf(keyspace)?.Phase == RolloutPhase.Held,
         HasAllKeys = UndoRights.EditablePrefixes(keyspace).Exists(prefix => prefix.IsEmpty),
-        Scopes = new { Revision = Describe([found.Entry]), Change = Describe(found.Change), Series = Describe(found.Series) },
+        Change = Describe(change.Entries),
         Steps = undo.Plan.Steps.Select(step => new { Key = step.Key.Memory, Version = step.Version?.Value }),
         Contested = undo.Contested.Select(one => new { Key = one.Key.Memory, By = one.Value }),
         Unserved = undo.Unserved.Select(key => key.Memory),
@@ -119,23 +111,8 @@ internal sealed class UndoRoutes(
     private static object Describe(List<AuditEntry> entries) => new
     {
         First = entries[^1].Revision.Value, Last = entries[0].Revision.Value, From = entries[^1].CommittedAt,
-        Transactions = entries.Count, Writes = entries.Sum(entry => entry.ChangeCount),
+        Writes = entries.Sum(entry => entry.ChangeCount),
     };
-
-    /// <summary>False if the change log may have lost a batch that came before an entry.</summary>
-    private static async Task<bool> IsStartRetainedAsync(KeyspaceHistory history, AuditEntry first, CancellationToken cancellation)
-    {
-        try
-        {
-            await history.FindRevisionAsync(first.CommittedAt - ChangeGroup.MaxPause, cancellation).ConfigureAwait(false);
-            return true;
-        }
-        catch (QuicksilverException e) when (
-            e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.AccessDenied)
-        {
-            return false;
-        }
-    }
 
     private async Task<List<Value>> DescribeValuesAsync(KeyspaceHistory history, PageQuery query)
     {

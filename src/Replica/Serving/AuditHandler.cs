@@ -2,6 +2,7 @@ using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -14,12 +15,6 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
 {
     /// <summary>Records that are looked at for one answer.</summary>
     private const int MaxRecords = 10_000;
-
-    /// <summary>Keys that are named of one revision: a transaction can have 10,000.</summary>
-    private const int MaxKeys = 20;
-
-    /// <summary>What a revision or a key takes in an answer beside names and keys, bytes, at most.</summary>
-    private const int FrameBytes = 50;
 
     private readonly AccessGate _access = new(node);
 
@@ -41,6 +36,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
     private static string? ProblemOf(AuditRequest request) =>
         request.Keyspace is { } keyspace && !KeyspaceName.TryParse(keyspace.Value, out _) ? "Invalid keyspace name."
         : request.Limit is < 1 or > Limits.MaxScanRows ? $"The limit is {request.Limit}; it must be 1 to {Limits.MaxScanRows}."
+        : Math.Max(request.Prefix.Length, request.KeysAfter.Length) > Limits.MaxKeyBytes ? "The prefix or the key is too long."
         : null;
 
     /// <summary>Rejects a caller for whom the filter would leave nothing, so that no one takes that for an empty audit.</summary>
@@ -86,9 +82,12 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         }
 
         // Of the log of others this node may have nothing, or not enough.
-        if (node.Role != NodeRole.Hub && (!view.Progress.Subscription.IsAll || from < view.Progress.Oldest))
+        var (isHub, hasAll) = (node.Role == NodeRole.Hub, view.Progress.Subscription.IsAll);
+        AuditAnswer AskHub(Revision oldest) =>
+            Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {oldest}.");
+        if (!isHub && ((!hasAll && request.Keyspace is null) || from < view.Progress.Oldest))
         {
-            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {view.Progress.Oldest}.");
+            return AskHub(view.Progress.Oldest);
         }
 
         var search = new Search(view, request, from, who, _access);
@@ -100,20 +99,35 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
                 return Refuse(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null);
             }
 
-            isWhole = node.Store.Rollouts.Of(view).Find(name.Value) is { } staged && staged.Name == name.Value
-                && view.FindKeyspace(KeyspaceName.Parse(staged.Next)) is { } next
-                ? search.LookAtWrites(keyspace.Id, next)
-                : search.LookAt(keyspace.Id, from);
+            var next = node.Store.Rollouts.Of(view).Find(name.Value) is { } staged && staged.Name == name.Value
+                ? view.FindKeyspace(KeyspaceName.Parse(staged.Next))
+                : null;
+            if (!isHub && (view.FindKeyspace(keyspace.Id) is null || (next is not null && view.FindKeyspace(next.Id) is null)))
+            {
+                return AskHub(view.Progress.Oldest);
+            }
+
+            isWhole = next is not null ? search.LookAtWrites(keyspace.Id, next) : search.LookAt(keyspace.Id, from);
         }
         else
         {
             isWhole = search.LookAtAll();
         }
 
-        var isHubNext = isWhole == false && node.Role != NodeRole.Hub;
-        return new(
-            ReadStatus.Ok, node.Answer(view.Progress), [.. search.Found], isHubNext ? new(view.Progress.Oldest.Value - 1) : search.Next, isWhole is null || isHubNext, view.Progress.Oldest,
-            null);
+        if (search is { TooLarge: { } large, Found: [] })
+        {
+            var problem = $"Revision {large} has too many keys for this version of the program. Upgrade qs or the dashboard.";
+            return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), problem);
+        }
+
+        // Without the parts of a bulk transaction, the log begins after it.
+        var oldest = search.Lost?.Next ?? view.Progress.Oldest;
+        isWhole = search.Lost is null ? isWhole : false;
+        var isHubNext = isWhole == false && !isHub;
+        var upTo = search.Lost ?? (isHubNext && hasAll ? new(oldest.Value - 1) : search.Next);
+        return isHubNext && upTo >= from
+            ? AskHub(oldest)
+            : new(ReadStatus.Ok, node.Answer(view.Progress), [.. search.Found], upTo, isWhole is null || isHubNext, oldest, null);
     }
 
     private static AuditAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, [], default, false, default, problem);
@@ -134,6 +148,12 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
 
         /// <summary>Everything behind this was looked at.</summary>
         public Revision Next { get; private set; } = from;
+
+        /// <summary>The bulk transaction at which it has stopped, because the node lacks its parts.</summary>
+        public Revision? Lost { get; private set; }
+
+        /// <summary>The bulk transaction at which it has stopped, because the caller wants all its keys in one answer.</summary>
+        public Revision? TooLarge { get; private set; }
 
         /// <summary>Null where it has stopped on the way, else whether it has come to the first change that there ever was.</summary>
         public bool? LookAt(KeyspaceId keyspace, Revision upTo)
@@ -186,62 +206,63 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         private bool Take(in RecordView record)
         {
             var keyspace = record.Header.Keyspace;
-            var (keys, count, name) = keyspace == KeyspaceId.Catalog ? ReadCatalog(record) : default;
-            if (_principal is null || Author.Matches(record.Principal, _principal))
+            var (kind, name) = keyspace == KeyspaceId.Catalog ? ReadCatalog(record) : (default, NameOf(keyspace));
+            var batch = BatchId.Of(record.Header.OperationId)?.ToString();
+            var keys = new ShownKeys(request);
+            if ((_principal is null || Author.Matches(record.Principal, _principal)) && (request.Batch is null || request.Batch == batch))
             {
-                if (keyspace != KeyspaceId.Catalog)
+                if (keyspace == KeyspaceId.Catalog)
                 {
-                    ((keys, count), name) = (ReadKeys(record, ScopeOf(keyspace)), NameOf(keyspace));
-                }
-                else if (who is not null && !(name is { } changed && who.MayManage(access.RightsOf(view, changed.Value))))
-                {
-                    count = 0;
-                }
-
-                // Parts of a large value are no change that anybody knows of.
-                if (count > 0)
-                {
-                    Found.Add(new(
-                        record.Header.Revision, view.ToWall(record.Header.LogTime),
-                        record.Principal.IsEmpty ? null : Encoding.UTF8.GetString(record.Principal), name, keys!, count)
+                    if (request.Prefix.Length == 0
+                        && (who is null || (name is { } changed && who.MayManage(access.RightsOf(view, changed.Value)))))
                     {
-                        OverriddenGuards = record.OverriddenGuards.IsEmpty ? null : Encoding.ASCII.GetString(record.OverriddenGuards),
-                    });
-                    _foundBytes += FrameBytes + record.Principal.Length + keys!.Sum(key => FrameBytes + key.Key.Length);
+                        keys.Add(kind, default);
+                    }
+                }
+                else if (record.IsBulk && !ScopeOf(keyspace).IsEmpty && !view.HasChangesOf(record))
+                {
+                    Lost = record.Header.Revision;
+                    return false;
+                }
+                else if (!keys.TryRead(view, record, ScopeOf(keyspace)))
+                {
+                    TooLarge = record.Header.Revision;
+                    return false;
                 }
             }
 
+            // Parts of a large value or of a bulk transaction are no change that anybody knows of.
+            if (keys.Count > 0)
+            {
+                Found.Add(new(
+                    record.Header.Revision, view.ToWall(record.Header.LogTime),
+                    record.Principal.IsEmpty ? null : Encoding.UTF8.GetString(record.Principal), name, [.. keys.Named], keys.Count)
+                {
+                    OverriddenGuards = record.OverriddenGuards.IsEmpty ? null : Encoding.ASCII.GetString(record.OverriddenGuards),
+                    PutCount = keys.Puts, DeleteCount = keys.Deletes, Batch = batch,
+                });
+                _foundBytes += (2 * ShownKeys.FrameBytes) + record.Principal.Length + keys.NamedBytes;
+            }
+
             Next = new(record.Header.Revision.Value - 1);
-            _read += record.Bytes.Length;
-            return Found.Count < request.Limit && _foundBytes < Limits.MaxBatchBytes && _read < Limits.MaxReadBytes && ++_looked < MaxRecords;
+            _read += record.Bytes.Length + keys.ReadBytes;
+            return Found.Count < request.Limit && _foundBytes < Limits.MaxBatchBytes && _read < Limits.MaxReadBytes
+                && ++_looked < MaxRecords && request.KeysAfter.Length == 0;
         }
 
         private KeyspaceName? NameOf(KeyspaceId keyspace) =>
             _names.TryGetValue(keyspace, out var known) ? known : _names[keyspace] = view.FindKeyspace(keyspace)?.Name;
 
         /// <summary>No writer can change a deleted keyspace, and its name may belong to another team now.</summary>
-        private AccessScope ScopeOf(KeyspaceId keyspace) =>
-            who is null ? AccessScope.All
-            : _scopes.TryGetValue(keyspace, out var known) ? known
-            : _scopes[keyspace] = access.AuthorsShown(view, request.Requirement.OnBehalf, keyspace);
+        private AccessScope ScopeOf(KeyspaceId keyspace) => _scopes.TryGetValue(keyspace, out var known) ? known
+            : _scopes[keyspace] = Narrow(who is null ? AccessScope.All : access.AuthorsShown(view, request.Requirement.OnBehalf, keyspace));
 
-        private (AuditedKey[] Keys, int Count) ReadKeys(in RecordView record, AccessScope shown)
-        {
-            var keys = new List<AuditedKey>();
-            var count = 0;
-            RecordChanges.Visit(record, (kind, change) =>
-            {
-                var isShown = kind == ChangeKind.PrefixDeleted ? shown.Overlaps(change.Key) : shown.Include(change.Key);
-                if (isShown && (++count <= MaxKeys || request.WithAllKeys))
-                {
-                    keys.Add(new(kind, new(change.Key.ToArray())));
-                }
-            });
-            return ([.. keys], count);
-        }
+        private AccessScope Narrow(AccessScope scope) => scope.Include(request.Prefix.Span)
+            ? new([request.Prefix.Memory])
+            : new([.. scope.Disjoint().Where(prefix => prefix.Span.StartsWith(request.Prefix.Span))]);
 
         /// <summary>What was done to a keyspace. From its end on, records before it have a name again.</summary>
-        private (AuditedKey[] Keys, int Count, KeyspaceName? Name) ReadCatalog(in RecordView record)
+        private (ChangeKind Kind, KeyspaceName? Name) ReadCatalog(in RecordView record)
         {
             var (kind, name, dropped) = RecordChanges.OfCatalog(record);
             if (dropped is { } id)
@@ -249,7 +270,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
                 _names[id] = name;
             }
 
-            return ([new(kind, default)], 1, name);
+            return (kind, name);
         }
     }
 }

@@ -10,12 +10,15 @@ internal sealed class ContentsReader(KeyspaceCounter sizes)
     /// <summary>Both limits hold once for the samples, and once for the records.</summary>
     private const int MaxRead = 1_000, MaxReadBytes = 1 << 20;
 
+    /// <summary>What the search for one prefix in a bulk transaction counts as: about one of its parts.</summary>
+    private const int BulkReadBytes = 256 << 10;
+
     private const int MaxSamples = 8, MaxSampleBytes = 2_048;
 
     private long _work = KeyspaceCounter.StepWork;
 
     /// <summary>Null if the node does not replicate the keyspace.</summary>
-    /// <param name="prefixes">None of them covers another.</param>
+    /// <param name="prefixes">In order; none of them covers another.</param>
     public KeyspaceContents? Read(View view, KeyspaceName name, List<ReadOnlyMemory<byte>> prefixes)
     {
         if (view.FindKeyspace(name) is not { Id: var keyspace } || view.FindKeyspace(keyspace) is not { } state)
@@ -62,6 +65,27 @@ internal sealed class ContentsReader(KeyspaceCounter sizes)
         for (var more = past.Seek(view.Position.Revision); more && records++ < MaxRead && read < MaxReadBytes; more = past.Previous())
         {
             read += past.Record.Bytes.Length;
+            if (past.Record.IsBulk)
+            {
+                if (!view.HasChangesOf(past.Record))
+                {
+                    break;
+                }
+
+                var isBelow = false;
+                RecordChanges.VisitBulk(view, past.Record, prefixes, default, (_, _) =>
+                {
+                    isBelow = true;
+                    return false;
+                });
+                if (isBelow)
+                {
+                    return view.ToWall(past.Record.Header.LogTime);
+                }
+
+                read += prefixes.Count * (long)BulkReadBytes;
+            }
+
             var reader = new ByteReader(past.Record.MutationBytes);
             for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
             {

@@ -8,7 +8,7 @@ namespace Quicksilver.Grains;
 /// <summary>The changes of one record as an audit shows them.</summary>
 internal static class RecordChanges
 {
-    /// <summary>Visits the changes of keys, without the parts of large values.</summary>
+    /// <summary>Visits the changes of keys in a record that is not a bulk transaction, without hidden rows.</summary>
     public static void Visit(in RecordView record, Action<ChangeKind, MutationView> visit)
     {
         var reader = new ByteReader(record.MutationBytes);
@@ -19,6 +19,45 @@ internal static class RecordChanges
             {
                 var isOfPrefix = mutation.Kind == MutationKind.DeletePrefix;
                 visit(mutation.IsPut ? ChangeKind.Put : isOfPrefix ? ChangeKind.PrefixDeleted : ChangeKind.Deleted, mutation);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Visits changes of a bulk transaction in key order, and reads only the parts that have them. The node must have its parts.
+    /// </summary>
+    /// <param name="prefixes">In order; none of them covers another.</param>
+    /// <param name="after">Only keys after this one.</param>
+    /// <param name="visit">Returns false to stop.</param>
+    public static void VisitBulk(
+        View view, in RecordView record, List<ReadOnlyMemory<byte>> prefixes, ReadOnlySpan<byte> after,
+        Func<ChangeKind, MutationView, bool> visit)
+    {
+        if (prefixes is [])
+        {
+            return;
+        }
+
+        using var changes = new MutationCursor(view, record);
+        changes.SkipTo(after.SequenceCompareTo(prefixes[0].Span) > 0 ? after : prefixes[0].Span);
+        for (var i = 0; changes.Next(out var change);)
+        {
+            while (!change.Key.StartsWith(prefixes[i].Span) && change.Key.SequenceCompareTo(prefixes[i].Span) > 0)
+            {
+                if (++i == prefixes.Count)
+                {
+                    return;
+                }
+            }
+
+            if (!change.Key.StartsWith(prefixes[i].Span))
+            {
+                changes.SkipTo(prefixes[i].Span);
+            }
+            else if (change.ChangesBelow([]) && change.Key.SequenceCompareTo(after) > 0
+                && !visit(change.IsPut ? ChangeKind.Put : ChangeKind.Deleted, change))
+            {
+                return;
             }
         }
     }

@@ -41,9 +41,9 @@ export const auditRows = (part, mayUndo) =>
 
 /** The answer to the preview of an undo, and to its values. */
 export function undoPreview(keyspace, { revision }) {
-    const scope = { first: revision, last: revision, from: change.at, transactions: 1, writes: 1 };
     return {
-        name: keyspace, by: change.by, digest: '1', hasAllKeys: true, scopes: { revision: scope, change: scope, series: scope },
+        name: keyspace, by: change.by, digest: '1', hasAllKeys: true,
+        change: { first: revision, last: revision, from: change.at, writes: 1 },
         steps: [{ key: change.key, version: 1 }], contested: [], lost: [], lostPrefixes: [], words: [words],
     };
 }

@@ -24,7 +24,14 @@ export interface Made {
     keyspace?: string;
     changes: Change[];
     changeCount: number;
-    overriddenGuards?: string;
+
+    /** An older node does not count them. */
+    putCount?: number | null | undefined;
+    deleteCount?: number | null | undefined;
+
+    /** The ID that the batches of an import share. */
+    batch?: string;
+    overriddenGuards?: string | undefined;
 }
 
 /** The times are in ISO 8601. Of the writer and the key, any part of the name will do. */
@@ -36,7 +43,7 @@ export interface Part {
     retainedFrom: number | null;
 }
 
-/** A transaction, or the batches of an import. The count is that of all its revisions, and the rest is of the newest one. */
+/** A transaction, or the batches of an import. The counts and guards are those of all its revisions, and the rest is of the newest one. */
 export interface AuditRow extends Made {
     revisions: number[];
 
@@ -50,11 +57,15 @@ function search<T>(parameters: Record<string, string | number | boolean>, stop?:
     return get(`api/audit?${given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&')}`, stop);
 }
 
-export function readAudit(filter: Partial<Filter>, before: number | null, limit: number, allChanges: boolean, stop?: AbortSignal): Promise<Part> {
-    return search({ ...filter, before: before ?? '', limit, allChanges }, stop);
+/** @param changes How many keys of one revision are named. */
+export function readAudit(
+    filter: Partial<Filter & { batch: string }>, before: number | null, limit: number, changes: number, stop?: AbortSignal,
+): Promise<Part> {
+    return search({ ...filter, before: before ?? '', limit, changes }, stop);
 }
 
-type Group = Pick<AuditRow, 'isStep' | 'mayUndo'> & { parts: Pick<Made, 'revision' | 'changeCount'>[] };
+type Counts = Pick<Made, 'revision' | 'changeCount' | 'putCount' | 'deleteCount'> & { overriddenGuards: string | null };
+type Group = Pick<AuditRow, 'isStep' | 'mayUndo'> & { parts: Counts[] };
 
 export interface Rows {
     rows: AuditRow[];
@@ -62,19 +73,40 @@ export interface Rows {
     retainedFrom: number | null;
 }
 
-/** Adds the rows of one answer, which searches a bounded part of the log. It may repeat the older batches of an import. */
+/** Adds the rows of one answer, which searches a bounded part of the log. It may have more batches of a known row, or repeat some. */
 export async function readMoreRows(filter: Filter, steps: boolean, known: Rows | null, limit: number, stop: AbortSignal): Promise<Rows> {
     const { revisions, groups, before, retainedFrom } = await search<Part & { groups: Group[] }>(
         { ...filter, before: known?.before ?? '', limit, rows: true, steps }, stop);
-    const shown = new Set(known?.rows.flatMap(row => row.revisions));
-    const added = revisions.flatMap((made, i) => {
-        const { parts, ...group } = groups[i]!;
-        const fresh = parts.filter(part => !shown.has(part.revision));
-        const changeCount = fresh.reduce((sum, part) => sum + part.changeCount, 0);
-        return fresh.length === 0 ? [] : [{ ...made, ...group, revisions: fresh.map(part => part.revision), changeCount }];
+    const rows = [...known?.rows ?? []];
+    revisions.forEach((made, i) => {
+        const { parts, isStep, mayUndo } = groups[i]!;
+        let row = rows.find(one => made.batch !== undefined
+            && one.batch === made.batch && one.keyspace === made.keyspace && one.principal === made.principal);
+        if (row === undefined) {
+            row = { ...made, isStep, mayUndo, revisions: [], changeCount: 0, putCount: 0, deleteCount: 0 };
+            rows.push(row);
+        }
+
+        row.mayUndo ||= mayUndo;
+        addParts(row, parts);
     });
-    return { rows: [...known?.rows ?? [], ...added], before, retainedFrom };
+    return { rows, before, retainedFrom };
 }
+
+/** The row keeps its identity, by which its words are remembered. */
+function addParts(row: AuditRow, parts: Counts[]): void {
+    const known = new Set(row.revisions);
+    for (const part of parts.filter(one => !known.has(one.revision))) {
+        const guards = new Set([row.overriddenGuards, part.overriddenGuards].flatMap(names => names?.split(' ') ?? []));
+        row.revisions.push(part.revision);
+        row.changeCount += part.changeCount;
+        row.putCount = sum(row.putCount, part.putCount);
+        row.deleteCount = sum(row.deleteCount, part.deleteCount);
+        row.overriddenGuards = guards.size === 0 ? undefined : [...guards].join(' ');
+    }
+}
+
+const sum = (one?: number | null, other?: number | null): number | null => one == null || other == null ? null : one + other;
 
 const kinds = [['put', 'set'], ['delete', 'deleted'], ['deletePrefix', 'deleted all of']] as const;
 

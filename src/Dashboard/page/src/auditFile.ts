@@ -17,7 +17,7 @@ export async function exportAudit(filter: Filter, tell: (rows: number) => void, 
     const rows = ['time,revision,by,keyspace,change,key,overridden guards'];
     let before: number | null = null;
     do {
-        const part = await readAudit(filter, before, 500, true, stop);
+        const part = await readAudit(filter, before, 500, maxRows, stop);
         for (const made of part.revisions) {
             for (const change of made.changes) {
                 const key = keyOf(change);

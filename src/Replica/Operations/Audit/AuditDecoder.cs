@@ -38,15 +38,26 @@ internal sealed class AuditDecoder(AuditOptions options, RolloutPolicies rollout
         }
 
         var line = LineOf(record, name?.Value ?? $"#{header.Keyspace.Value}");
+        if (record.IsBulk)
+        {
+            var bulk = BulkManifest.Read(record.Manifest);
+            line = line with { Bulk = (bulk.Puts, bulk.Deletes, bulk.FirstKey.Span.ToArray(), bulk.LastKey.Span.ToArray()) };
+        }
+
         var staged = rollouts.Of(view).Find(line.Keyspace!);
 
         // Before it was staged, a keyspace had writers of its own.
         if (staged is not null && line.Keyspace != staged.Next && line.By is null
             && view.FindKeyspace(KeyspaceName.Parse(staged.Next))?.CreatedAt < header.Revision)
         {
-            var count = 0;
+            var count = line.Bulk?.Puts + line.Bulk?.Deletes ?? 0;
             RecordChanges.Visit(record, (_, _) => count++);
-            return count == 0 ? [] : [line with { Part = "copied", What = "copied", Number = ("changes", count) }];
+            return count == 0 ? [] : [line with { Part = "copied", What = "copied", Number = ("changes", count), Bulk = null }];
+        }
+
+        if (record.IsBulk)
+        {
+            return [line with { Part = "bulk", What = "bulk" }];
         }
 
         var hasValues = name is { } own && own != AccessRows.Keyspace
@@ -80,6 +91,7 @@ internal sealed class AuditDecoder(AuditOptions options, RolloutPolicies rollout
     private static AuditLine LineOf(in RecordView record, string? keyspace) => new(record.Header.Revision, "0", record.Header.LogTime, "")
     {
         Keyspace = keyspace,
+        Batch = BatchId.Of(record.Header.OperationId)?.ToString(),
         By = record.Principal.IsEmpty ? null : Author.Shown(Encoding.UTF8.GetString(record.Principal)),
         OverriddenGuards = record.OverriddenGuards.IsEmpty ? null : Encoding.ASCII.GetString(record.OverriddenGuards),
     };

@@ -27,6 +27,12 @@ internal sealed record AuditLine(Revision Revision, string Part, LogTime At, str
     /// <summary>A field that only some lines have, such as the length of a value that is left out.</summary>
     public (string Name, long Value)? Number { get; init; }
 
+    /// <summary>The ID that the batches of one change share.</summary>
+    public string? Batch { get; init; }
+
+    /// <summary>A bulk transaction is one line, so that it does not delay later lines.</summary>
+    public (long Puts, long Deletes, byte[] FirstKey, byte[] LastKey)? Bulk { get; init; }
+
     public string ToJson(HistoryId history, Revision previous, bool isLive)
     {
         var bytes = new ArrayBufferWriter<byte>();
@@ -38,13 +44,14 @@ internal sealed record AuditLine(Revision Revision, string Part, LogTime At, str
         WriteIfSet("by", By);
         json.WriteString("what", What);
         WriteIfSet("keyspace", Keyspace);
-        if (Key is not null && Utf8.IsValid(Key))
+        WriteIfSet("batch", Batch);
+        WriteKey("key", Key);
+        if (Bulk is { } bulk)
         {
-            json.WriteString("key", Key);
-        }
-        else if (Key is not null)
-        {
-            json.WriteBase64String("keyBase64", Key);
+            json.WriteNumber("puts", bulk.Puts);
+            json.WriteNumber("deletes", bulk.Deletes);
+            WriteKey("firstKey", bulk.FirstKey);
+            WriteKey("lastKey", bulk.LastKey);
         }
 
         WriteIfSet("value", Value);
@@ -58,6 +65,18 @@ internal sealed record AuditLine(Revision Revision, string Part, LogTime At, str
         json.WriteEndObject();
         json.Flush();
         return Encoding.UTF8.GetString(bytes.WrittenSpan);
+
+        void WriteKey(string name, byte[]? key)
+        {
+            if (key is not null && Utf8.IsValid(key))
+            {
+                json.WriteString(name, key);
+            }
+            else if (key is not null)
+            {
+                json.WriteBase64String($"{name}Base64", key);
+            }
+        }
 
         void WriteIfSet(string name, string? text)
         {

@@ -109,7 +109,7 @@ export function AuditPage() {
 /** The change that a link from the history of a key names. */
 function linkedUndo(keyspace: string): UndoTarget | null {
     const revision = Number(textIn(route.value, 'undo'));
-    return me.value?.mayWrite && revision > 0 && /^\w[\w.-]*$/.test(keyspace) ? { keyspace, revision, scope: 'change' } : null;
+    return me.value?.mayWrite && revision > 0 && /^\w[\w.-]*$/.test(keyspace) ? { keyspace, revision } : null;
 }
 
 /** Searches until the page is full or the log ends. A user who returns gets as many rows as they had. */
@@ -180,9 +180,9 @@ function Row({ made, origin, words, part, undo }: {
 }) {
     const [isOpen, setOpen] = useState(false);
     const isBatched = made.revisions.length > 1;
-    const span = Math.min(made.revision - made.revisions.at(-1)! + 1, maxOpenedRevisions);
-    const filter = { key: part, by: made.principal ?? '' };
-    const whole = useLoaded(async stop => isOpen ? readAudit(filter, made.revision + 1, span, true, stop) : null, [isOpen]);
+    const span = Math.min(made.revisions.length, maxOpenedRevisions);
+    const filter = { key: part, by: made.principal ?? '', batch: made.batch ?? '' };
+    const whole = useLoaded(async stop => isOpen ? readAudit(filter, made.revision + 1, span, maxOpened, stop) : null, [isOpen]);
     const changes = whole.value?.revisions.filter(one => made.revisions.includes(one.revision)).flatMap(one => one.changes).slice(0, maxOpened)
         ?? made.changes.slice(0, maxChanges);
     return (
@@ -191,14 +191,11 @@ function Row({ made, origin, words, part, undo }: {
             <td>{made.isStep ? <span class="soft">the hub</span>
                 : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a change from before the hub recorded names">-</span> : <a href={to.audit('', made.principal)}><ShownWriter of={made.principal} /></a>}</td>
             <td>
-                {isBatched && (
-                    <div class="extent">
-                        <Badge tone="active">{many(made.changeCount, 'key')}</Badge><Badge>{count(made.revisions.length)} transactions</Badge>
-                    </div>
-                )}
+                {(isBatched || made.changeCount > maxChanges) && <Extent of={made} />}
                 {changes.map((change, i) =>
                     <div key={i}><What change={change} origin={origin} words={words[i] ?? null} /></div>)}
-                {whole.value !== null && changes.length < made.changeCount && <div class="soft">The export has all {count(made.changeCount)}.</div>}
+                {whole.value !== null && changes.length < made.changeCount
+                    && <div class="soft"><code>qs audit --keys</code> lists all {count(made.changeCount)}.</div>}
                 {(isOpen || made.changeCount > changes.length) && (
                     <button type="button" class="quiet" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
                         {isOpen ? 'Show fewer' : `and ${count(made.changeCount - changes.length)} more`}
@@ -217,10 +214,23 @@ function Row({ made, origin, words, part, undo }: {
             <td class="actions">
                 {made.mayUndo && (
                     <button type="button" aria-label={`Undo the change of revision ${made.revision}`}
-                        onClick={() => undo({ keyspace: origin.name!, revision: made.revision, scope: 'change' })}>Undo</button>
+                        onClick={() => undo({ keyspace: origin.name!, revision: made.revision })}>Undo</button>
                 )}
             </td>
         </tr>
+    );
+}
+
+function Extent({ of: { changeCount, putCount, deleteCount, revisions } }: { of: AuditRow }) {
+    const prefixes = changeCount - (putCount ?? changeCount) - (deleteCount ?? 0);
+    return (
+        <div class="extent">
+            {putCount == null && <Badge tone="active">{many(changeCount, 'key')}</Badge>}
+            {!!putCount && <Badge tone="active">{count(putCount)} put</Badge>}
+            {!!deleteCount && <Badge tone="attention">{count(deleteCount)} deleted</Badge>}
+            {prefixes > 0 && <Badge tone="attention">{count(prefixes)} {prefixes === 1 ? 'prefix' : 'prefixes'} deleted</Badge>}
+            {revisions.length > 1 && <Badge>{count(revisions.length)} transactions</Badge>}
+        </div>
     );
 }
 

@@ -70,7 +70,10 @@ export function WatchPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
                 setBegun(true);
                 cursor.current = told.end === undefined ? told.cursor : '';
                 if (told.end !== undefined) {
-                    setEnd(told.end === 'TooOld' ? 'Changes were missed: they are no longer retained. What follows is complete again.' : 'The keyspace was deleted.');
+                    setEnd(told.end === 'TooOld'
+                        ? 'Changes were missed: they are no longer retained, or one revision had too many. The audit may have them. '
+                            + 'What follows is complete again.'
+                        : 'The keyspace was deleted.');
                 }
 
                 for (const change of told.changes ?? []) {

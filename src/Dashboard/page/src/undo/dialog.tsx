@@ -1,4 +1,4 @@
-// Asks which writes to undo, shows the preview, and starts the undo.
+// Shows the preview of an undo, and starts it.
 import { useRef, useState } from 'preact/hooks';
 import type { Problem } from '../api';
 import { isGuarded, isUncertain } from '../data';
@@ -8,18 +8,12 @@ import { asProblem, Confirm, Failure } from '../parts';
 import { Author } from './list';
 import type { Outcome } from './outcome';
 import { leftOf, PreviewKeys } from './preview';
-import { followUndo, type Preview, type Progress, readPreview, type Scope, startUndo, type UndoTarget } from './routes';
+import { followUndo, type Preview, type Progress, readPreview, startUndo, type UndoTarget } from './routes';
 
-const scopeNames: [Scope, string][] = [
-    ['change', 'The whole change'], ['series', 'All nearby writes of this author'], ['revision', 'Only one transaction'],
-];
-
-export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (outcome: Outcome) => void; close: () => void }) {
-    const [scope, setScope] = useState(of.scope);
+export function UndoDialog({ of: target, report, close }: { of: UndoTarget; report: (outcome: Outcome) => void; close: () => void }) {
     const [overwrites, setOverwrites] = useState(false);
     const [refusals, setRefusals] = useState<Problem[]>([]);
-    const target = { ...of, scope };
-    const { value: preview, problem } = useLoaded(stop => readPreview(target, overwrites, stop), [scope, overwrites, refusals.length]);
+    const { value: preview, problem } = useLoaded(stop => readPreview(target, overwrites, stop), [overwrites, refusals.length]);
 
     // The choices keep their place and the focus while the next preview is read.
     const latest = useRef(preview);
@@ -53,13 +47,13 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
 
     // After a refusal the dialog is a new one, so that the name must be typed again for the new preview.
     return (
-        <Confirm key={refusals.length} title={`Undo a change of ${of.keyspace}`} word={of.keyspace} close={close}
+        <Confirm key={refusals.length} title={`Undo a change of ${target.keyspace}`} word={target.keyspace} close={close}
             action={overridesGuard ? 'Override the guard and undo' : 'Undo the change'}
             isReady={preview !== null && preview.steps.length > 0 && (unserved === 0 || acceptsUnserved)}
             act={() => act(preview!)}>
             <div class="sheet">
                 <Failure problem={refusals.at(-1)} />
-                {known !== null && <Extent of={known} scope={scope} choose={setScope} />}
+                {known !== null && <Extent of={known} />}
                 {known !== null && known.contested.length > 0 && (
                     <label class="check">
                         <input type="checkbox" checked={overwrites} onChange={event => setOverwrites(event.currentTarget.checked)} />
@@ -81,30 +75,14 @@ export function UndoDialog({ of, report, close }: { of: UndoTarget; report: (out
     );
 }
 
-function Extent({ of, scope, choose }: { of: Preview; scope: Scope; choose: (scope: Scope) => void }) {
-    const { first, last, from, transactions, writes } = of.scopes[scope];
-    const offered = scopeNames.filter(([one]) =>
-        one === 'change' || one === scope || of.scopes[one].transactions !== of.scopes.change.transactions);
-    const nearby = of.scopes.series.writes - writes;
+function Extent({ of }: { of: Preview }) {
+    const { first, last, from, writes } = of.change;
     return (
         <>
             <p>
                 <b>{many(writes, 'write')}</b> by <Author of={of.by} /> at {moment(from)},{' '}
                 {first === last ? `revision ${count(first)}` : `revisions ${count(first)} to ${count(last)}`}.
-                {nearby > 0 && <span class="late"> This leaves out {many(nearby, 'other write')} of this author around that time.</span>}
             </p>
-            {offered.length > 1 && (
-                <div role="radiogroup" aria-label="What to undo">
-                    {offered.map(([one, name]) => (
-                        <label key={one} class="check">
-                            <input type="radio" name="scope" checked={one === scope} onChange={() => choose(one)} />
-                            {name} ({count(of.scopes[one].writes)})
-                        </label>
-                    ))}
-                </div>
-            )}
-            {of.by === null && transactions > 1
-                && <p class="soft">The log has no names for these writes, so another writer's keys of the same moment may be among them.</p>}
             {of.mayBeCut && <p class="late">The change log begins shortly before this change, so its first writes may be missing.</p>}
             {!of.hasAllKeys && <p class="late">Only the keys that you may edit are listed and undone.</p>}
             {!of.seesPushes && <p class="late">Your rights do not show kill switches. Check that no key below must stay as it is.</p>}

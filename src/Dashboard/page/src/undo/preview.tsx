@@ -61,9 +61,9 @@ export function PreviewKeys({ of, overwrites }: { of: Preview; overwrites: boole
                     {page => <Rows keyspace={of.name} isStaged={of.isStaged} rows={page} />}
                 </KeyList>
             )}
-            {of.steps.length > 1_000 && !of.isStaged
-                && <p class="soft">{many(of.steps.length, 'key')} need several transactions, and readers see each of them.
-                    A key whose earlier value has expired is deleted.</p>}
+            {of.isInBatches && !of.isStaged
+                && <p class="soft">The hub is below feature level 10, so {many(of.steps.length, 'key')} need several transactions,
+                    and readers see each of them. A key whose earlier value has expired is deleted.</p>}
         </>
     );
 }

@@ -6,14 +6,11 @@ import { viewer } from '../flags/routes';
 /** The server reads the change log before it answers, which takes a while after a large import. */
 const planSeconds = 300;
 
-export type Scope = 'revision' | 'change' | 'series';
-
 export interface UndoTarget {
     keyspace: string;
 
     /** Any revision of the change. */
     revision: number;
-    scope: Scope;
 }
 
 export interface Step {
@@ -38,7 +35,10 @@ export interface Preview {
 
     /** False if the user may edit only some prefixes. */
     hasAllKeys: boolean;
-    scopes: Record<Scope, { first: number; last: number; from: string; transactions: number; writes: number }>;
+    change: { first: number; last: number; from: string; writes: number };
+
+    /** True if the hub cannot undo so many keys at one revision. */
+    isInBatches: boolean;
     steps: Step[];
 
     /** About flags whose segments the undo changes, deletes or lacks. */

@@ -1,8 +1,7 @@
-using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Dashboard;
+namespace Quicksilver.Client;
 
 /// <summary>Finds the last write of a key among entries of the audit, including the deletion of a prefix that covers it.</summary>
 internal sealed class KeyWrites
@@ -34,6 +33,20 @@ internal sealed class KeyWrites
         }
 
         return this;
+    }
+
+    /// <summary>As <see cref="Add"/>. It reads all keys of a bulk transaction, and remembers only the wanted ones.</summary>
+    /// <param name="filter">See <see cref="AuditKeys.ReadAsync"/>.</param>
+    public async Task AddAsync(
+        ICatalog catalog, AuditFilter filter, IEnumerable<AuditEntry> entries, Func<Key, bool> isWanted, CancellationToken cancellation)
+    {
+        foreach (var entry in entries)
+        {
+            var changes = await AuditKeys.ReadAsync(catalog, filter, entry, cancellation)
+                .Where(one => one.Kind == ChangeKind.PrefixDeleted || (isWanted(one.Key) && !_keys.ContainsKey(one.Key)))
+                .ToListAsync(cancellation).ConfigureAwait(false);
+            Add(changes.Count == 0 ? [] : [entry with { Changes = changes }]);
+        }
     }
 
     public AuditEntry? Find(Key key)

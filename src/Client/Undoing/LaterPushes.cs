@@ -1,7 +1,6 @@
-using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Dashboard;
+namespace Quicksilver.Client;
 
 /// <summary>Finds kill switches. If its key already has the value in the writers' keyspace, a kill switch is only an order.</summary>
 internal static class LaterPushes

@@ -1,7 +1,6 @@
-using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Dashboard;
+namespace Quicksilver.Client;
 
 /// <summary>
 /// Finds the keys of a staged undo whose earlier state has not passed all rings. It may be a colleague's write that was still baking,
@@ -16,7 +15,7 @@ internal sealed class UnservedValues(IQuicksilverClient client, StagedPast past,
 
     public async Task<List<Key>> FindAsync(UndoPlan plan)
     {
-        var unfinished = await ReadUnfinishedAsync(plan.To).ConfigureAwait(false);
+        var unfinished = await ReadUnfinishedAsync(plan.To, plan.Steps.Select(step => step.Key).ToHashSet().Contains).ConfigureAwait(false);
         var candidates = plan.Steps.Select(step => step.Key).Where(key => unfinished is null || unfinished.Find(key) is not null).ToList();
         List<Key> unserved = [];
         foreach (var part in candidates.Take(MaxChecked).Chunk(ChecksAtOnce))
@@ -29,7 +28,7 @@ internal sealed class UnservedValues(IQuicksilverClient client, StagedPast past,
     }
 
     /// <summary>The writes that had not passed all rings at a revision. Null if they are not known.</summary>
-    private async Task<KeyWrites?> ReadUnfinishedAsync(Revision at)
+    private async Task<KeyWrites?> ReadUnfinishedAsync(Revision at, Func<Key, bool> isWanted)
     {
         if (await past.FindStateAsync(at, cancellation).ConfigureAwait(false) is not { Finished: var finished } state)
         {
@@ -41,7 +40,8 @@ internal sealed class UnservedValues(IQuicksilverClient client, StagedPast past,
         for (var pages = 0; pages < MaxAuditPages; pages++)
         {
             var page = await client.Catalog.ReadAuditPageAsync(filter, cancellation).ConfigureAwait(false);
-            writes.Add(page.Entries.Where(entry => entry.Revision.Value > finished));
+            var unfinished = page.Entries.Where(entry => entry.Revision.Value > finished);
+            await writes.AddAsync(client.Catalog, filter, unfinished, isWanted, cancellation).ConfigureAwait(false);
             if (page.Next is null || page.Next.Value.Value <= finished)
             {
                 // A hold or a freeze can last longer than the change log.
