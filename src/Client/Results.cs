@@ -375,4 +375,7 @@ public sealed record ScanOptions
     /// <summary>How each page is read. Default <see cref="ReadOptions.Session"/>.</summary>
     [Newtonsoft.Json.JsonProperty(ObjectCreationHandling = Newtonsoft.Json.ObjectCreationHandling.Replace)] // The default is shared.
     [Id(6)] public ReadOptions Read { get; init; } = ReadOptions.Session;
+
+    /// <summary>As <see cref="Contracts.ScanRequest.AcceptsMixedPages"/>: no page fails because of a bulk transaction.</summary>
+    [field: NonSerialized] internal bool AcceptsMixedPages { get; init; }
 }

@@ -72,6 +72,7 @@ public sealed class NodeStore : IDisposable
         _database = database;
         Options = options;
         Disk = new(directory.Path, options);
+        ScanViews = new(Disk, options.Time);
         Fence = new(directory.Path, () => Progress);
         Access = new(new(directory.Path, Fence)) { Rollouts = Rollouts };
         Pace = new(options.Time, options.StallLimit);
@@ -128,6 +129,8 @@ public sealed class NodeStore : IDisposable
     internal WritePace Pace { get; }
 
     internal NodeLoops Loops { get; } = new();
+
+    internal ScanViews ScanViews { get; }
 
     /// <summary>Which values this node keeps.</summary>
     internal ShardMaps Shards { get; }
@@ -334,6 +337,11 @@ public sealed class NodeStore : IDisposable
         Prepare?.Invoke(next);
         var previous = Interlocked.Exchange(ref _view, next);
         var isRestart = previous.Progress.Position.History != progress.Position.History;
+        if (isRestart || previous.Database != next.Database)
+        {
+            ScanViews.Clear();
+        }
+
         previous.Dispose();
         Polls.Publish(progress.Position.Revision, isRestart);
         Watches.Publish(progress.Position.Revision, isRestart);
@@ -411,6 +419,7 @@ public sealed class NodeStore : IDisposable
         {
             EndWaits();
             Cache.Dispose();
+            ScanViews.Dispose();
             _view.Dispose();
             _database.ReleaseReference();
         }

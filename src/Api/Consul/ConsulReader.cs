@@ -76,7 +76,10 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     private ScanOptions OptionsOf(Key prefix)
     {
         byte[] end = query.IsList || query.Path.Length >= Limits.MaxKeyBytes ? [] : [.. query.Path, 0];
-        return new() { Prefix = prefix.Memory, End = end, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read };
+        return new()
+        {
+            Prefix = prefix.Memory, End = end, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read, AcceptsMixedPages = true,
+        };
     }
 
     private async Task<ScanPage<(Key Key, Entry? Entry)>> ReadPageAsync(ScanOptions options, ReadOnlyMemory<byte> cursor, CancellationToken cancellation)

@@ -114,7 +114,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 Require(request.Requirement, caller), request.Prefix.ToPayload(), request.Start.ToPayload(), request.End.ToPayload(),
                 request.Limit, request.Cursor.ToPayload())
             {
-                Flags = (ScanFlags)(byte)request.Flags,
+                Flags = (ScanFlags)(byte)request.Flags, AcceptsMixedPages = request.AcceptsMixedPages,
             },
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);

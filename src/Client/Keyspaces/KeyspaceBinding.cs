@@ -105,9 +105,9 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
         var cluster = request.Requirement.Cluster;
         foreach (var former in request.Cursor.Length > 0 && WasStaged ? _former : [])
         {
-            if (ScanCursor.TryDecode(cluster, former.Id, request, out var lastKey))
+            if (ScanCursor.TryDecode(cluster, former.Id, request, out var lastKey, out var seen))
             {
-                return request with { Cursor = new(ScanCursor.Encode(cluster, copy.Id, request, lastKey)) };
+                return request with { Cursor = new(ScanCursor.Encode(cluster, copy.Id, request, lastKey, seen)) };
             }
         }
 

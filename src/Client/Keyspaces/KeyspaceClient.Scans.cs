@@ -114,6 +114,13 @@ internal sealed partial class KeyspaceClient
         {
             return await AskForPageAsync(options, flags, cursor, read, cancellation).ConfigureAwait(false);
         }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.TooOld)
+        {
+            // The usual advice for this status is about watches.
+            var overtaken = new QuicksilverException(e.Code, $"{ScanCursor.Overtaken}.");
+            span.Fails(overtaken);
+            throw overtaken;
+        }
         catch (Exception e) when (span.Fails(e))
         {
             throw;
@@ -130,7 +137,7 @@ internal sealed partial class KeyspaceClient
                 Binding.ContinueIn(keyspace, new(
                     Require(options.Read, null), new(options.Prefix), new(options.Start), new(options.End), options.PageSize, new(cursor))
                 {
-                    Flags = flags,
+                    Flags = flags, AcceptsMixedPages = options.AcceptsMixedPages,
                 })),
             options.Read, client.Requests.Begin(options.Read.Deadline), cancellation).ConfigureAwait(false);
         return new(Unpack(answer, read), answer.Cursor.Memory, answer.Context.Position);

@@ -146,7 +146,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         {
             Cluster = least.Cluster, AtLeast = least.Position, AllowStaleWhenCutOff = false,
         };
-        var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
+        var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after) { AcceptsMixedPages = true };
         return ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation);
     }
 

@@ -126,6 +126,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             {
                 Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), Start = request.Start.ToBytes(), End = request.End.ToBytes(),
                 Limit = request.Limit, Cursor = request.Cursor.ToBytes(), Flags = (uint)request.Flags,
+                AcceptsMixedPages = request.AcceptsMixedPages,
             },
             Options(cancellation))).ConfigureAwait(false);
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Cursor.ToPayload(), answer.Problem.ToProblem());

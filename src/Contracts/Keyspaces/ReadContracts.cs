@@ -181,6 +181,11 @@ public sealed record ScanRequest(
 {
     /// <summary>What is sent, and in which order; the same for all pages of a scan.</summary>
     [Id(6)] public ScanFlags Flags { get; init; }
+
+    /// <summary>
+    /// True if the page may have a bulk transaction that the earlier pages lack, because the caller repairs them from the change log.
+    /// </summary>
+    [Id(7)] internal bool AcceptsMixedPages { get; init; }
 }
 
 /// <param name="Rows">Rows with their keys; see <see cref="ReadBlocks"/>.</param>

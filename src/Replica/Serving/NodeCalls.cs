@@ -62,7 +62,15 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     public async ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation)
     {
         using var timed = Times?.Begin("scan") ?? default;
-        var answer = await reads.RunAsync(new ScanRead(node, _access, keyspace, request), cancellation).ConfigureAwait(false);
+        var read = new ScanRead(node, _access, keyspace, request);
+        var answer = await reads.RunAsync(read, cancellation).ConfigureAwait(false);
+        if (answer.Status == ReadStatus.TooOld && node.Role != NodeRole.Hub
+            && await reads.ForwardAsync(read.ForwardAsync, cancellation).ConfigureAwait(false) is { Status: ReadStatus.Ok } ofHub)
+        {
+            // The hub has the View from before a bulk transaction also if this node is sharded, or has restarted.
+            answer = ofHub;
+        }
+
         Outcomes.Count(ServedOperation.Scan, answer.Status);
         return answer;
     }

@@ -179,7 +179,8 @@ internal static class StateReader
 
             if (isFull)
             {
-                cursor = ScanCursor.Encode(view.Progress.Cluster, keyspace, request, last[..lastLength]);
+                var seen = ScanContinuation.SeenIn(view, keyspace);
+                cursor = ScanCursor.Encode(view.Progress.Cluster, keyspace, request, last[..lastLength], seen);
                 break;
             }
 

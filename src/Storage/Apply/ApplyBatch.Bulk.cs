@@ -17,6 +17,7 @@ public sealed partial class ApplyBatch
     {
         // Invariant: no command is judged after this in the same batch, so nothing asks for these rows.
         TrackRows = false;
+        _store.ScanViews.Keep(header.Keyspace, header.Revision, Base);
         var bytes = _stubs.KeepsAll ? manifest.Bytes : 0;
         _batch.Expect(bytes + (RowOverheadBytes * (manifest.Puts + manifest.Deletes + manifest.Parts.Count)));
         for (var i = 0; i < manifest.Parts.Count; i++)

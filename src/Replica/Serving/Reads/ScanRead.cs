@@ -70,9 +70,26 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
             return StateReader.Scan(node, view, keyspace, request, default, stubs, shown);
         }
 
-        return ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after)
-            ? StateReader.Scan(node, view, keyspace, request, after, stubs, shown)
-            : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), ForeignCursor);
+        if (!ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after, out var seen))
+        {
+            return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), ForeignCursor);
+        }
+
+        if (request.AcceptsMixedPages || view.FindKeyspace(keyspace) is null
+            || ScanContinuation.Fits(view, keyspace, after, request.Flags.HasFlag(ScanFlags.Reverse), seen))
+        {
+            return StateReader.Scan(node, view, keyspace, request, after, stubs, shown);
+        }
+
+        using var earlier = ScanContinuation.FindEarlier(node, view, keyspace, seen, Requirement.AtLeast.Revision);
+        if (earlier is null)
+        {
+            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), ScanCursor.Overtaken);
+        }
+
+        // The rights and the ring are those of the current View.
+        var context = node.Rings.Answer(view, keyspace, Requirement) with { Position = earlier.Position };
+        return StateReader.Scan(node, earlier, keyspace, request, after, stubs: null, shown) with { Context = context };
     }
 
     public ValueTask<ScanAnswer> ForwardAsync(IGrainFactory hub, CancellationToken stop) =>
