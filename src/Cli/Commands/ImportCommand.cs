@@ -39,7 +39,8 @@ internal static class ImportCommand
                 "qs import redirects redirects.csv --key-column from --value-column to --delete-missing --max-delete 10% --yes")
             {
                 keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, maxDelete, yes, dryRun, overrideGuard,
-                table.Key, table.KeepKey, table.Values, table.Json, table.Columns, table.Separator, table.Encoding,
+                table.Key, table.KeySeparator, table.KeepKey, table.Values, table.Json, table.DecimalCommas, table.Texts, table.Nulls,
+                table.Expires, table.TimeZone, table.Rows, table.Quotes, table.Columns, table.Separator, table.Encoding,
             },
             async (parsed, run) =>
             {

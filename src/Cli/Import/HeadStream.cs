@@ -16,6 +16,9 @@ internal sealed class HeadStream(Stream rest) : ForwardStream
     /// <summary>Whether there is nothing behind <see cref="Head"/>.</summary>
     public bool IsWhole => _isOver;
 
+    /// <summary>True for a pipe without a checksum. If its writer fails, it ends as a whole one does.</summary>
+    public bool MayBeCut { get; set; }
+
     /// <summary>Waits for one more piece of the stream; false where it is over.</summary>
     public async ValueTask<bool> LookAsync(CancellationToken cancellation)
     {

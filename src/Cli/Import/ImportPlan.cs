@@ -52,7 +52,7 @@ internal sealed record ImportPlan(
         MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option, NoLimitOption = $"{MaxDelete.Option} 100%",
     };
 
-    public bool IsTable => Format is ImportFormat.Csv or ImportFormat.List;
+    public bool IsTable => Format is ImportFormat.Csv or ImportFormat.List || Columns is not null;
 
     public ImportContext ToContext() =>
         new(Encoding.UTF8.GetString(Into), System.IO.Path.GetFileName(Path), Encoding.UTF8.GetString(Prefix.AsSpan(Into.Length)))

@@ -52,18 +52,7 @@ internal sealed class ImportRun
 
         var begun = StateOf(input);
         var text = await TextInput.OpenAsync(input, plan.Encoding, run.Cancellation);
-        var isNamedCsv = plan.IsNamed("csv", "tsv") && !text.Head.TrimStart(" \t\r\n"u8).StartsWith("{"u8);
-        if (plan.Format is null && (plan.Columns is not null || isNamedCsv))
-        {
-            plan = plan with { Format = ImportFormat.Csv };
-        }
-
-        if (plan.Format is null && await FileShape.DocumentAsync(text, run.Cancellation) is var (format, name))
-        {
-            throw new InvalidDataException($"{plan.Name} is {name}, not one record per line. Nothing was imported. "
-                + $"To import it, add --format {format.ToString().ToLowerInvariant()}");
-        }
-
+        plan = plan with { Format = await FormatChoice.OfAsync(plan, text, run.Cancellation) };
         if (plan is { DeletesMissing: true, IsTable: true, Into: [.., var last] } && plan.Prefix.Length == plan.Into.Length
             && char.IsAsciiLetterOrDigit((char)last))
         {

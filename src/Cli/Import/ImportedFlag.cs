@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Quicksilver.Flags;
 using Quicksilver.Model;
@@ -19,26 +20,12 @@ internal static class ImportedFlag
 
         // Without its conditions, a flag is on for everybody.
         var flag = Flag.Read(key, value);
-        return flag.Document is { } document && FlagWarnings.FindLostField(document) is { } lost
-            ? new(line, null, $"flag '{key}': {lost}")
-            : RecordReader.Of(line, key, value, warnings.Concat(Check(key, flag)));
-    }
-
-    /// <summary>
-    /// An invalid flag is imported too. Left out, it would be off in silence; so it shows as invalid, and can be corrected
-    /// in place.
-    /// </summary>
-    private static IEnumerable<string> Check(string key, Flag flag)
-    {
-        if ((flag.Fault?.WithoutValues ?? flag.Problem) is { } problem)
-        {
-            yield return $"the {flag.Kind} '{key}' is invalid: {problem}";
-        }
-
-        foreach (var warning in flag.Warnings)
-        {
-            yield return $"flag '{key}': {warning.TrimEnd('.')}";
-        }
+        var problem = flag.Document is { } document && FlagWarnings.FindLostField(document) is { } lost ? $"flag '{key}': {lost}"
+            : (flag.Fault?.WithoutValues ?? flag.Problem) is { } fault ? $"the {flag.Kind} '{key}' is invalid: {fault}"
+            : null;
+        return problem is null
+            ? RecordReader.Of(line, key, value, warnings.Concat(flag.Warnings.Select(warning => $"flag '{key}': {warning.TrimEnd('.')}")))
+            : new(line, null, problem) { Key = Encoding.UTF8.GetBytes(key) };
     }
 
     private static string WithSeed(JsonElement flag, string id) => AppSettingsFile.Write(json =>

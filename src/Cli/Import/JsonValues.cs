@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
@@ -12,6 +13,15 @@ internal sealed class JsonValues(Stream text, int maxBytes)
 {
     /// <summary>People write comments into such files, and a comma behind the last row.</summary>
     public static readonly JsonReaderOptions Lenient = new() { AllowMultipleValues = true, AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+
+    /// <summary>A name is a key or a field. Its text takes twice its bytes, and appears in messages.</summary>
+    private const int MaxNameBytes = 64 * 1024;
+
+    /// <summary>A parsed document takes 12 bytes for each token, even for one of a single byte.</summary>
+    private const int MaxTokens = 8_000_000;
+
+    /// <summary>A value is parsed from its start after each read, so a longer one must double before the next attempt.</summary>
+    private const int EagerBytes = 1 << 20;
 
     private byte[] _buffer = new byte[64 * 1024];
     private int _start;
@@ -34,7 +44,7 @@ internal sealed class JsonValues(Stream text, int maxBytes)
                 return false;
             }
 
-            token = (reader.TokenType, reader.TokenType == JsonTokenType.PropertyName ? reader.GetString() : null);
+            token = (reader.TokenType, reader.TokenType == JsonTokenType.PropertyName ? NameOf(ref reader) : null);
             return true;
         }, cancellation);
 
@@ -56,7 +66,7 @@ internal sealed class JsonValues(Stream text, int maxBytes)
             string? name = null;
             if (reader.TokenType == JsonTokenType.PropertyName)
             {
-                name = reader.GetString();
+                name = NameOf(ref reader);
                 if (!reader.Read())
                 {
                     return false;
@@ -73,6 +83,25 @@ internal sealed class JsonValues(Stream text, int maxBytes)
                 Line + _buffer.AsSpan(_start, start).Count((byte)'\n'));
             return true;
         }, cancellation);
+
+    /// <summary>Parses a value. Throws <see cref="FormatException"/> if that would take many times its size.</summary>
+    public static JsonDocument Parse(byte[] value)
+    {
+        var reader = new Utf8JsonReader(value, Lenient);
+        for (var tokens = 0; value.Length > MaxTokens && reader.Read(); tokens++)
+        {
+            if (tokens == MaxTokens)
+            {
+                throw new FormatException($"it has more than {MaxTokens} names and values");
+            }
+        }
+
+        return JsonDocument.Parse(value, TextFile.JsonOptions);
+    }
+
+    private static string? NameOf(ref Utf8JsonReader reader) => reader.ValueSpan.Length <= MaxNameBytes
+        ? reader.GetString()
+        : throw new InvalidDataException($"A name in it has more than {MaxNameBytes} bytes.");
 
     private async ValueTask<T> ReadAsync<T>(Reading<T> read, CancellationToken cancellation)
     {
@@ -128,11 +157,12 @@ internal sealed class JsonValues(Stream text, int maxBytes)
 
         if (_end == _buffer.Length)
         {
-            Array.Resize(ref _buffer, _buffer.Length * 2);
+            Array.Resize(ref _buffer, Math.Min(_buffer.Length * 2, maxBytes + 1));
         }
 
-        var count = await text.ReadAsync(_buffer.AsMemory(_end), cancellation);
+        var wanted = _end < EagerBytes ? 1 : Math.Min(_end, _buffer.Length - _end);
+        var count = await text.ReadAtLeastAsync(_buffer.AsMemory(_end), wanted, throwOnEndOfStream: false, cancellation);
         _end += count;
-        _isOver = count == 0;
+        _isOver = count < wanted;
     }
 }

@@ -70,7 +70,7 @@ internal static class KvSetFlags
 
         if (ForeignRows.Text(flag, "id") is not { Length: > 0 } id)
         {
-            throw new FormatException($"the flag '{item.Key}' has no id, so applications did not get it; add one");
+            throw new LeftOutException($"the flag '{item.Key}' has no id, so applications did not get it; add one");
         }
 
         var ignored = new List<string>();

@@ -56,7 +56,10 @@ internal sealed class KvSetSettings(ImportContext context)
         if (item.IsReference)
         {
             return new(item.Line, null,
-                $"'{name}' is a reference to Key Vault or to a snapshot, not a value; give it to the application in another way");
+                $"'{name}' is a reference to Key Vault or to a snapshot, not a value; give it to the application in another way")
+            {
+                IsByDesign = true, Key = System.Text.Encoding.UTF8.GetBytes(name),
+            };
         }
 
         try

@@ -12,12 +12,24 @@ namespace Quicksilver.Cli.Import;
 internal readonly record struct ReadRecord(long Number, ImportRecord? Record, string? Problem)
 {
     public IReadOnlyList<ImportWarning> Warnings { get; init; } = [];
+
+    /// <summary>True if the record is well-formed, and <see cref="Problem"/> says why its format leaves it out. It is not bad.</summary>
+    public bool IsByDesign { get; init; }
+
+    /// <summary>The key of a record that has a <see cref="Problem"/>; null if that cannot be known.</summary>
+    public byte[]? Key { get; init; }
 }
+
+/// <summary>Says why a format leaves out a well-formed record.</summary>
+internal sealed class LeftOutException(string message) : FormatException(message);
 
 /// <summary>Reads the records of a file in one of the formats there are.</summary>
 internal static class RecordReader
 {
     public const string HalfCharacter = "it is not valid text (an escaped half of a character)";
+
+    /// <summary>More than a record has, even if it repeats each of its fields.</summary>
+    private const int MaxFields = 32;
 
     public static IAsyncEnumerable<ReadRecord> ReadAsync(Stream text, ImportFormat format, CancellationToken cancellation) =>
         ReadAsync(text, format, new(), cancellation);
@@ -25,10 +37,12 @@ internal static class RecordReader
     public static IAsyncEnumerable<ReadRecord> ReadAsync(
         Stream text, ImportFormat format, ImportContext context, CancellationToken cancellation) => format switch
     {
+        ImportFormat.Ndjson when context.Columns.IsGiven => JsonRows.ReadLinesAsync(text, context, cancellation),
+        ImportFormat.Json when context.Columns.IsGiven => JsonRows.ReadAsync(text, context, cancellation),
         ImportFormat.Ndjson => LinesAsync(text, context.FirstLine, cancellation),
         ImportFormat.Json => ValuesAsync(text, cancellation),
         ImportFormat.Consul => OfArraysAsync(text, "key", ConsulRow, cancellation, warn: ConsulWarning),
-        ImportFormat.Etcd => OfArraysAsync(text, "kvs", EtcdRow, cancellation),
+        ImportFormat.Etcd => OfArraysAsync(text, "kvs", EtcdRow, cancellation, isKeyBase64: true),
         ImportFormat.Workers => OfArraysAsync(
             text, "", row => ForeignRows.Workers(row, TimeProvider.System.GetUtcNow()), cancellation, needsArray: true,
             warn: ForeignRows.WorkersWarning),
@@ -45,6 +59,7 @@ internal static class RecordReader
     public static ReadRecord Below(byte[] prefix, ReadRecord read) => prefix.Length > 0 && read.Record is { Event: not ImportEvent.Progress } record
         ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key })
             with { Warnings = read.Warnings }
+        : prefix.Length > 0 && read.Key is { } key ? read with { Key = [.. prefix, .. key] }
         : read;
 
     public static ReadRecord Of(long line, string key, string value, IEnumerable<string> warnings) =>
@@ -68,7 +83,7 @@ internal static class RecordReader
             }
             else if (!line.Bytes.Span.Trim(" \t"u8).IsEmpty)
             {
-                yield return Try(line.Number, () => ImportRecord.Parse(line.Bytes.Span));
+                yield return WithKey(Try(line.Number, () => ImportRecord.Parse(line.Bytes.Span)), line.Bytes.Span);
             }
         }
     }
@@ -84,7 +99,7 @@ internal static class RecordReader
             {
                 while (await values.NextValueAsync(cancellation) is { } row)
                 {
-                    yield return Try(++number, () => ImportRecord.Parse(row.Bytes));
+                    yield return WithKey(Try(++number, () => ImportRecord.Parse(row.Bytes)), row.Bytes);
                 }
 
                 continue;
@@ -101,6 +116,10 @@ internal static class RecordReader
             while (fields.TrueForAll(IsField) && await values.NextValueAsync(cancellation) is { } field)
             {
                 fields.Add(field);
+                if (fields.Count > MaxFields || fields.Sum(one => (long)one.Bytes.Length) > ImportRecord.MaxLineBytes)
+                {
+                    throw new InvalidDataException($"record {number + 1} repeats its fields, or is over the limit of a record.");
+                }
             }
 
             if (fields.TrueForAll(IsField) && fields.Exists(field => field.Name is "key" or "key_base64" or "event"))
@@ -111,19 +130,19 @@ internal static class RecordReader
 
             foreach (var pair in fields)
             {
-                yield return Try(++number, () => Pair(pair));
+                yield return OfPair(++number, pair);
             }
 
             while (!fields.TrueForAll(IsField) && await values.NextValueAsync(cancellation) is { } pair)
             {
-                yield return Try(++number, () => Pair(pair));
+                yield return OfPair(++number, pair);
             }
         }
     }
 
     private static async IAsyncEnumerable<ReadRecord> OfArraysAsync(
         Stream text, string name, Func<JsonElement, ImportRecord> read, [EnumeratorCancellation] CancellationToken cancellation,
-        bool needsArray = false, Func<JsonElement, string?>? warn = null)
+        bool needsArray = false, Func<JsonElement, string?>? warn = null, bool isKeyBase64 = false)
     {
         long number = 0;
         await foreach (var (row, problem) in RowsAsync(text, name, needsArray, cancellation))
@@ -134,6 +153,7 @@ internal static class RecordReader
                 warning = warn?.Invoke(json);
                 return read(json);
             });
+            record = WithKey(record, row.Bytes, isKeyBase64);
             yield return warning is null ? record : record with { Warnings = [new(number, warning)] };
         }
     }
@@ -178,7 +198,7 @@ internal static class RecordReader
     public static ReadRecord Try(long number, JsonValue row, Func<JsonElement, ImportRecord?> read) => Try(number, () =>
     {
         ImportRecord.ThrowIfNotText(row.Bytes);
-        using var document = JsonDocument.Parse(row.Bytes, TextFile.JsonOptions);
+        using var document = JsonValues.Parse(row.Bytes);
         return read(document.RootElement);
     });
 
@@ -190,11 +210,48 @@ internal static class RecordReader
         }
         catch (FormatException e)
         {
-            return new(number, null, e.Message);
+            return new(number, null, e.Message) { IsByDesign = e is LeftOutException };
         }
         catch (InvalidOperationException)
         {
             return new(number, null, HalfCharacter);
+        }
+    }
+
+    /// <summary>Gives a record that has a problem its key, if it is a whole JSON object with exactly one.</summary>
+    private static ReadRecord WithKey(ReadRecord read, ReadOnlySpan<byte> row, bool isBase64 = false)
+    {
+        if (read.Problem is null)
+        {
+            return read;
+        }
+
+        var reader = new Utf8JsonReader(row, JsonValues.Lenient with { AllowMultipleValues = false });
+        var (keys, key) = (0, (byte[]?)null);
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader is not { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 })
+                {
+                    continue;
+                }
+
+                var isEncoded = reader.ValueTextEquals("key_base64"u8);
+                if ((isEncoded || reader.ValueTextEquals("key"u8) || reader.ValueTextEquals("Key"u8)) && reader.Read())
+                {
+                    keys++;
+                    key = reader.TokenType != JsonTokenType.String || reader.ValueSpan.Length > 6 * Limits.MaxKeyBytes ? null
+                        : isEncoded || isBase64 ? reader.GetBytesFromBase64()
+                        : Encoding.UTF8.GetBytes(reader.GetString()!);
+                }
+            }
+
+            return keys == 1 ? read with { Key = key } : read;
+        }
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
+        {
+            return read;
         }
     }
 
@@ -207,15 +264,23 @@ internal static class RecordReader
     private static byte[] Join(List<JsonValue> fields) =>
         [.. "{"u8, .. fields.SelectMany((field, i) => (byte[])[.. Encoding.UTF8.GetBytes($"{(i == 0 ? "" : ",")}\"{field.Name}\":"), .. field.Bytes]), .. "}"u8];
 
+    private static ReadRecord OfPair(long number, JsonValue pair)
+    {
+        var read = Try(number, () => Pair(pair));
+        return read.Problem is null ? read : read with { Key = Encoding.UTF8.GetBytes(pair.Name!) };
+    }
+
     private static ImportRecord Pair(JsonValue pair)
     {
         ImportRecord.ThrowIfNotText(pair.Bytes);
-        using var document = JsonDocument.Parse(pair.Bytes);
+        using var document = JsonValues.Parse(pair.Bytes);
         var value = document.RootElement;
         return ImportRecord.Of(Encoding.UTF8.GetBytes(pair.Name!), value.ValueKind switch
         {
             JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
             JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => pair.Bytes,
+            JsonValueKind.Array => throw new FormatException(
+                $"the value of '{pair.Name}' is an array. If each element is a row of a table, {ImportRecord.RowsAdvice}"),
             _ => throw new FormatException($"the value of '{pair.Name}' is neither text nor a number nor true or false"),
         });
     }
@@ -235,7 +300,7 @@ internal static class RecordReader
     {
         if (Field(row, "lease") is not null)
         {
-            throw new FormatException("it has a lease, and the file does not say when that ends; to keep the key, use 'qs put --ttl'");
+            throw new LeftOutException("it has a lease, and the file does not say when that ends; to keep the key, use 'qs put --ttl'");
         }
 
         // Absent where it is empty.

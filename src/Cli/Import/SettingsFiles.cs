@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using Quicksilver.Model;
 
@@ -109,6 +110,13 @@ internal static class SettingsFiles
                 return new ReadRecord(
                     lost.Line, null,
                     $"'{lost.Key}' would be read as JSON, and its section '{key.Key}' is outside of --prefix; use a shorter prefix");
+            }
+
+            if (key.Members.Prepend(key).FirstOrDefault(one => one.Warnings.Contains(EnvDifferences.Variable)) is { } expanded)
+            {
+                const string Problem = "it has a $ that Docker Compose and shells expand. If it is a variable, write its value. "
+                    + "If it is text, put the value in single quotes";
+                return new ReadRecord(expanded.Line, null, Problem) { Key = Encoding.UTF8.GetBytes(key.Key) };
             }
 
             var record = RecordReader.Of(key.Line, key.Key, key.Value, key.Warnings);

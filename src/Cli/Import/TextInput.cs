@@ -42,7 +42,8 @@ internal static class TextInput
     private static async Task<HeadStream> DecodeAsync(Stream input, Encoding? assumed, CancellationToken cancellation)
     {
         var head = await LookAsync(input, cancellation);
-        if (head.Head.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]))
+        var isGzip = head.Head.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]);
+        if (isGzip)
         {
             head = await LookAsync(new GZipStream(head, CompressionMode.Decompress), cancellation);
         }
@@ -74,6 +75,7 @@ internal static class TextInput
             throw Undecodable(e);
         }
 
+        head.MayBeCut = !input.CanSeek && !isGzip;
         return marked is null && head.Head.Contains((byte)0)
             ? throw new InvalidDataException($"The file is {TextFile.NotText}. Save it as UTF-8 text. Nothing was imported. "
                 + "To import UTF-16 as it is, add --encoding utf-16le or --encoding utf-16be")

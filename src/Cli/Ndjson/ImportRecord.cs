@@ -30,6 +30,8 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
     /// <summary>Longest line, bytes: the largest value in base64, beside a key and metadata with every byte written as a six-character escape.</summary>
     public const int MaxLineBytes = (4 * (Limits.MaxLargeValueBytes / 3)) + (6 * (Limits.MaxKeyBytes + Limits.MaxMetadataBytes)) + 1024;
 
+    public const string RowsAdvice = "name the field of its key with qs import --key-column";
+
     /// <summary>Whether it is of get, scan or watch, which print a part of a keyspace. An export has neither revisions nor events.</summary>
     public bool IsExcerpt { get; init; }
 
@@ -89,7 +91,9 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
 
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var name = reader.GetString()!;
+            var name = reader.ValueSpan.Length <= Limits.MaxKeyBytes
+                ? reader.GetString()!
+                : throw new FormatException($"a name of a field has more than {Limits.MaxKeyBytes} bytes");
             reader.Read();
             switch (name)
             {
@@ -120,7 +124,7 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
                     isExcerpt = true;
                     break;
                 default:
-                    throw new FormatException($"it has the unknown field '{name}'");
+                    throw new FormatException($"it has the unknown field '{name}'. If it is a row of a table, {RowsAdvice}");
             }
         }
 

@@ -8,7 +8,7 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class EnvDifferences
 {
-    private const string Variable = "a $ is kept as text. Docker Compose and shells expand it, and python-dotenv expands ${NAME}. "
+    public const string Variable = "a $ is kept as text. Docker Compose and shells expand it, and python-dotenv expands ${NAME}. "
         + "If it is a variable, write its value";
 
     private const string Shell = "a value is taken as it is written. A shell would interpret a blank, a quote or another character of it";

@@ -12,7 +12,7 @@ internal sealed record Draw(string Seed, string By);
 
 /// <summary>
 /// Builds a flag of another product, with its segments. Invariant: a flag whose meaning cannot be kept is left out whole, with the reason.
-/// Its converter throws <see cref="NotSupportedException"/> for that.
+/// Its converter throws <see cref="NotSupportedException"/> for that, and <see cref="ArgumentException"/> for a malformed flag.
 /// </summary>
 /// <param name="shared">The draws that several flags of the file have.</param>
 internal sealed class ConvertedFlag(string name, Dialect dialect, HashSet<Draw> shared)
@@ -67,7 +67,8 @@ internal sealed class ConvertedFlag(string name, Dialect dialect, HashSet<Draw> 
         catch (Exception e) when (e is NotSupportedException or InvalidFlagException or ArgumentException or InvalidOperationException)
         {
             var why = e is InvalidOperationException ? "a field has a value of another type" : (e as InvalidFlagException)?.WithoutValues ?? e.Message;
-            return [new(line, null, $"the flag '{name}' cannot keep its meaning: {why.TrimEnd('.')}")];
+            var problem = $"the flag '{name}' cannot keep its meaning: {why.TrimEnd('.')}";
+            return [new(line, null, problem) { IsByDesign = e is NotSupportedException }];
         }
     }
 

@@ -29,10 +29,10 @@ internal sealed class FlagdFile(FlagdLogic logic)
     {
         if (json.Text("state") is not ("ENABLED" or "DISABLED"))
         {
-            throw new NotSupportedException("its field 'state' must be ENABLED or DISABLED");
+            throw new ArgumentException("its field 'state' must be ENABLED or DISABLED");
         }
 
-        var variants = json.Field("variants") as JsonObject ?? throw new NotSupportedException("it has no variants");
+        var variants = json.Field("variants") as JsonObject ?? throw new ArgumentException("it has no variants");
         var fallback = json.Text("defaultVariant") is { } named && variants.ContainsKey(named)
             ? named
             : throw new NotSupportedException("it has no default variant, so each application's own default counts");

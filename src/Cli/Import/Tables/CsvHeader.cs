@@ -8,22 +8,33 @@ namespace Quicksilver.Cli.Import;
 /// <param name="IsPadded">True if the header has spaces around its names, so that those around the cells are not text either.</param>
 internal sealed record CsvHeader(long Line, string[] Names, string Separator, bool IsPadded)
 {
-    /// <summary>The header is searched in so many bytes and rows.</summary>
-    private const int MaxBytes = 64 * 1024, MaxRows = 100;
+    /// <summary>The header is searched in so many rows, as far as they are within the first bytes.</summary>
+    private const int MaxRows = 100, MaxBytes = 4 << 20;
+
+    /// <summary>So many bytes are read even if they have more line ends, because quoted cells can have some.</summary>
+    private const int MinBytes = 64 * 1024;
 
     private static readonly string[] s_separators = [",", ";", "\t", "|"];
+
+    private readonly ILookup<string, int> _columns =
+        Names.Index().ToLookup(one => one.Item, one => one.Index, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The number of its cells, with the empty ones at its end.</summary>
+    public int Cells { get; private init; } = Names.Length;
+
+    /// <summary>True if the file may have quotes around every cell, whatever it contains.</summary>
+    public bool QuotesAll { get; private init; } = true;
+
+    private bool[]? Quoted { get; init; }
 
     /// <summary>The header is the first row that names the column of the keys. Throws <see cref="FormatException"/> if there is none.</summary>
     public static async Task<CsvHeader> FindAsync(HeadStream file, CsvColumns columns, CancellationToken cancellation)
     {
-        while (file.Head.Length < MaxBytes && await file.LookAsync(cancellation))
-        {
-        }
-
+        var (start, key) = (await LookAsync(file, cancellation), columns.Keys[0]);
         List<(string Separator, List<TextRow> Rows)> readings = [];
         foreach (var separator in columns.Separator is { } named ? [named] : s_separators)
         {
-            readings.Add((separator, await ReadStartAsync(file.Head.ToArray(), separator, cancellation)));
+            readings.Add((separator, await ReadStartAsync(start, file.IsWhole, separator, columns.Quoting, cancellation)));
         }
 
         if (columns.Header.Length > 0)
@@ -34,35 +45,44 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         // A title may be the same word as the column, and a comment may mention it, so other rows are preferred.
         var found = readings
             .SelectMany(reading => reading.Rows.Select(row => (reading.Separator, reading.Rows, Row: row)))
-            .Where(one => NamesOf(one.Row, columns.Key).Contains(columns.Key.Trim(), StringComparer.OrdinalIgnoreCase))
+            .Where(one => NamesOf(one.Row, key).Contains(key.Trim(), StringComparer.OrdinalIgnoreCase))
             .OrderBy(one => one.Row.Width == 1).ThenBy(one => one.Row.IsComment).ThenBy(one => one.Row.Line)
             .FirstOrDefault();
         if (found.Rows is null)
         {
-            throw new FormatException(DescribeMissing(columns.Key, [.. readings.SelectMany(reading => reading.Rows)]));
+            throw new FormatException(readings.Exists(reading => reading.Rows is []) && start.Length >= RowLimit.MaxCells
+                ? $"its first row has more than {MaxBytes >> 20} MiB or {RowLimit.MaxCells} cells, which is too much for a header."
+                : DescribeMissing(key, [.. readings.SelectMany(reading => reading.Rows)]));
         }
 
         var header = found.Row;
         ThrowIfUnusable(header, found.Rows.Where(row => row.Line < header.Line).Reverse().TakeWhile(row => row.Width > 0));
         var isPadded = header.Width > 1 && header.Cells[1..header.Width].All(cell => cell.StartsWith(' '));
-        var names = NamesOf(header, columns.Key);
+        var names = NamesOf(header, key);
 
         // A database client that underlines its header may also fill each cell up to the width of its column.
         isPadded |= found.Rows.Exists(row => row.Line == header.Line + 1 && QueryOutput.IsUnderline(row, names))
             && (Array.Exists(header.Cells, cell => cell.EndsWith(' ')) || QueryOutput.AreAligned(found.Rows, header));
-        return new(header.Line, names, found.Separator, isPadded);
+        return new(header.Line, names, found.Separator, isPadded)
+        {
+            Cells = header.Cells.Length, Quoted = header.Quoted, QuotesAll = Enumerable.Range(0, header.Width).All(header.IsQuoted),
+        };
     }
+
+    /// <summary>True if a cell has quotes in a file that has them only where they are needed.</summary>
+    public bool MarksAsText(TextRow row, int column) => !QuotesAll && row.IsQuoted(column);
 
     /// <summary>True for a copy of the header, as in files that were joined.</summary>
     public bool IsRepeatedBy(TextRow row) => row.Cells.Length >= Names.Length
         && Clean(row.Cells[0]).Equals(Names[0], StringComparison.OrdinalIgnoreCase)
         && (Names.Length > 1 || Line == 0)
+        && (QuotesAll || !row.WasQuoted || row.Quoted.AsSpan().SequenceEqual(Quoted))
         && row.Cells.Take(Names.Length).Select(Clean).SequenceEqual(Names, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The offset of a column. Throws <see cref="FormatException"/> unless exactly one has the name.</summary>
-    public int Find(string name) => Names.Index().Where(one => one.Item.Equals(name.Trim(), StringComparison.OrdinalIgnoreCase)).ToList() switch
+    public int Find(string name) => _columns[name.Trim()].ToList() switch
     {
-        [var only] => only.Index,
+        [var only] => only,
         [] => throw new FormatException($"it has no column '{name}'. Its columns are {List(Names)}."),
         _ => throw new FormatException($"its header has the column '{name}' more than once. Rename one."),
     };
@@ -84,16 +104,42 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         return ranked[0].Separator;
     }
 
-    private static async Task<List<TextRow>> ReadStartAsync(byte[] start, string separator, CancellationToken cancellation)
+    /// <summary>The first bytes of the file.</summary>
+    private static async Task<byte[]> LookAsync(HeadStream file, CancellationToken cancellation)
     {
-        using var rows = new TextRows(new MemoryStream(start), separator);
-        List<TextRow> read = [];
-        while (read.Count < MaxRows && await rows.ReadAsync(cancellation) is { } row)
+        for (var (seen, lines) = (0, 0); seen < MinBytes || (seen < MaxBytes && lines < MaxRows); seen = file.Head.Length)
         {
-            read.Add(row);
+            if (!await file.LookAsync(cancellation))
+            {
+                break;
+            }
+
+            lines += Math.Max(file.Head[seen..].Count((byte)'\n'), file.Head[seen..].Count((byte)'\r'));
         }
 
-        return read;
+        return file.Head[..(file.IsWhole ? file.Head.Length : Math.Min(file.Head.Length, MaxBytes))].ToArray();
+    }
+
+    /// <summary>The first rows that are whole.</summary>
+    private static async Task<List<TextRow>> ReadStartAsync(
+        byte[] start, bool isWhole, string separator, Quoting? quoting, CancellationToken cancellation)
+    {
+        using var rows = new TextRows(new MemoryStream(start), separator, quoting: quoting);
+        List<TextRow> read = [];
+        try
+        {
+            while (read.Count <= MaxRows && await rows.ReadAsync(cancellation) is { } row)
+            {
+                read.Add(row);
+            }
+        }
+        catch (InvalidDataException)
+        {
+            // The separator may be the wrong one. If it is not, the row is refused when its turn comes.
+            return read;
+        }
+
+        return isWhole || read is [] ? read : read[..^1];
     }
 
     /// <summary>Some lists write their header as a comment.</summary>

@@ -84,7 +84,12 @@ internal static partial class ListFile
 
         if (row.Cells.Length > 1)
         {
-            return "it has a zero byte, so the file may be corrupted";
+            return RowLimit.ZeroByte;
+        }
+
+        if (row.MayBeCut)
+        {
+            return TextRows.CutPipe;
         }
 
         if (Document().IsMatch(key))

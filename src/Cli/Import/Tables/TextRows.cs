@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using CsvHelper;
 using CsvHelper.Configuration;
-using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
@@ -17,10 +16,19 @@ internal readonly record struct TextRow(long Line, string[] Cells, string? Probl
     /// <summary>False for a last row that may have been cut short.</summary>
     public bool HasLineEnd { get; init; }
 
-    /// <summary>True if quotes around a cell were removed.</summary>
-    public bool WasQuoted { get; init; }
+    /// <summary>True for a last row at which the writer of a pipe may have failed.</summary>
+    public bool MayBeCut { get; init; }
+
+    /// <summary>For each cell, whether quotes around it were removed; null if no cell had them.</summary>
+    public bool[]? Quoted { get; init; }
+
+    public bool WasQuoted => Quoted is not null;
+
+    public bool QuotesAll => Quoted is not null && !Quoted.AsSpan().Contains(false);
 
     public bool IsComment => Cells is [['#', ..], ..];
+
+    public bool IsQuoted(int column) => Quoted is not null && column < Quoted.Length && Quoted[column];
 }
 
 /// <summary>Splits UTF-8 text into rows, with any kind of line end.</summary>
@@ -29,30 +37,36 @@ internal sealed class TextRows : IDisposable
     /// <summary>Stands for bytes that are not text. Unicode reserves it for such uses.</summary>
     private const char Invalid = '\uFFFF';
 
-    /// <summary>A quote that is never closed must not take the rest of the file into memory.</summary>
-    private const int MaxCellChars = Limits.MaxValueBytes;
+    public const string CutPipe = "it has no line end, so the program that writes the pipe may have failed within it. "
+        + "If the input is complete, end it with a line end, or import it from a file";
 
     private const string BadQuote =
-        "a cell starts with a quote, but does not end with it, or has a space outside its quotes. Within a quoted cell, write each quote twice";
+        "a cell starts with a quote, but does not end with it, or has a space outside its quotes. "
+        + "Within a quoted cell, write each quote twice. If quotes are text, add --quoting none";
 
     private const string BadText = $"it is not valid UTF-8. Save the file as UTF-8, or {TextInput.EncodingAdvice}";
 
     private readonly CsvParser _parser;
+    private readonly RowLimit _limit;
+    private readonly bool _hasQuotes;
+    private readonly bool _mayBeCut;
     private bool _hasBadQuote;
 
     /// <param name="separator">Null for whole lines.</param>
     /// <param name="trims">True if spaces around the cells only make the file readable.</param>
-    public TextRows(Stream text, string? separator, bool trims = false)
+    public TextRows(Stream text, string? separator, bool trims = false, Quoting? quoting = null)
     {
         var encoding = Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, Marking);
         var reader = new StreamReader(text, encoding, detectEncodingFromByteOrderMarks: false, 64 * 1024, leaveOpen: true);
-        _parser = new(reader, new CsvConfiguration(CultureInfo.InvariantCulture)
+        _hasQuotes = separator is not null && quoting is null or Quoting.Csv;
+        _mayBeCut = text is HeadStream { MayBeCut: true };
+        _limit = new(reader);
+        _parser = new(_limit, new CsvConfiguration(CultureInfo.InvariantCulture)
         {
             Delimiter = separator ?? "\0",
-            Mode = separator is null ? CsvMode.NoEscape : CsvMode.RFC4180,
+            Mode = _hasQuotes ? CsvMode.RFC4180 : CsvMode.NoEscape,
             IgnoreBlankLines = false,
             TrimOptions = trims ? TrimOptions.Trim : TrimOptions.None,
-            MaxFieldSize = MaxCellChars,
             ExceptionMessagesContainRawData = false,
 
             // A quote inside of a cell without quotes, as in 5" disk, is text.
@@ -63,34 +77,29 @@ internal sealed class TextRows : IDisposable
     /// <summary>Keeps the place of bytes that cannot be decoded, so that the message can name their line.</summary>
     private static DecoderFallback Marking { get; } = new DecoderReplacementFallback($"{Invalid}");
 
-    /// <summary>Returns null at the end. Throws <see cref="InvalidDataException"/> if a cell is too long.</summary>
+    /// <summary>Returns null at the end. Throws <see cref="InvalidDataException"/> if a row is too long.</summary>
     public async ValueTask<TextRow?> ReadAsync(CancellationToken cancellation)
     {
         var line = _parser.RawRow + 1L;
-        try
+        _limit.StartRow(_parser);
+        if (!await _parser.ReadAsync().WaitAsync(cancellation))
         {
-            if (!await _parser.ReadAsync().WaitAsync(cancellation))
-            {
-                return null;
-            }
-        }
-        catch (MaxFieldSizeException e)
-        {
-            throw new InvalidDataException($"line {line} has more than {MaxCellChars} characters in one cell, or a quote that is not closed.", e);
+            return null;
         }
 
         _hasBadQuote = false;
         var cells = _parser.Record!;
         var raw = _parser.RawRecord;
-        if (_hasBadQuote || EndsWithinQuotes(raw))
+        var hasLineEnd = raw is [.., '\r' or '\n'];
+        var problem = _hasBadQuote || (_hasQuotes && EndsWithinQuotes(raw)) ? BadQuote
+            : !IsText(raw) ? BadText
+            : raw.Contains('\0') ? RowLimit.ZeroByte
+            : null;
+        return new(line, cells, problem)
         {
-            return new(line, cells, BadQuote);
-        }
-
-        return new(line, cells, Array.TrueForAll(cells, IsText) ? null : BadText)
-        {
-            HasLineEnd = raw is [.., '\r' or '\n'],
-            WasQuoted = raw.Contains('"') && raw.AsSpan().Count('"') > cells.Sum(cell => cell.AsSpan().Count('"')),
+            HasLineEnd = hasLineEnd,
+            MayBeCut = _mayBeCut && !hasLineEnd && line > 1,
+            Quoted = _hasQuotes && raw.Contains('"') ? FindQuoted(raw, _parser.Delimiter[0], cells.Length) : null,
         };
     }
 
@@ -98,6 +107,27 @@ internal sealed class TextRows : IDisposable
     public static bool IsText(string cell) => !cell.Contains(Invalid);
 
     public void Dispose() => _parser.Dispose();
+
+    /// <summary>The parser does not tell which cells had quotes.</summary>
+    private static bool[]? FindQuoted(ReadOnlySpan<char> raw, char separator, int cells)
+    {
+        bool[]? quoted = null;
+        for (var column = 0; column < cells; column++)
+        {
+            raw = separator == ' ' ? raw : raw.TrimStart(' ');
+
+            // A doubled quote closes one part of the cell, and opens the next.
+            while (raw is ['"', .. var rest])
+            {
+                (quoted ??= new bool[cells])[column] = true;
+                raw = rest[(rest.IndexOf('"') + 1)..];
+            }
+
+            raw = raw[(raw.IndexOf(separator) + 1)..];
+        }
+
+        return quoted;
+    }
 
     /// <summary>At the end of a truncated file, the parser takes a doubled quote for the closing one.</summary>
     private static bool EndsWithinQuotes(string raw) =>
