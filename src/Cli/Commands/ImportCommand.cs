@@ -17,8 +17,12 @@ internal static class ImportCommand
         var file = new Argument<string>("file") { Description = "File or pipe to read, also with gzip; '-' for standard input. --delete-missing needs a file" };
         var format = new Option<string>("--format") { Description = "ndjson, one record per line; csv; list, one key per line; or the kind of document", DefaultValueFactory = _ => "ndjson" };
         format.AcceptOnlyFromAmong([.. Enum.GetNames<ImportFormat>().Select(name => name.ToLowerInvariant())]);
-        var batch = new Option<int>("--batch") { Description = "Records per transaction, 1 to 10,000", DefaultValueFactory = _ => ImportSettings.DefaultBatchRows, Validators = { Checks.AtLeast(1) } };
-        var rate = new Option<double>("--rate") { Description = "Maximum number of records written per second; 0 for no limit", DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) } };
+        var batch = new Option<int>("--batch")
+        {
+            Description = "Write batches of so many records, 1 to 10,000, in place of one transaction",
+            DefaultValueFactory = _ => ListSettings.DefaultBatchRows, Validators = { Checks.AtLeast(1) },
+        };
+        var rate = new Option<double>("--rate") { Description = "Write batches, with at most so many records per second", DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) } };
         var prefix = new Option<string>("--prefix") { Description = "Only records whose key has this prefix", DefaultValueFactory = _ => "" };
         var into = new Option<string>("--into") { Description = "Put this prefix before each key of the file", DefaultValueFactory = _ => "" };
         var deleteMissing = new Option<bool>("--delete-missing")
@@ -28,8 +32,17 @@ internal static class ImportCommand
         var maxDelete = MaxDelete.CreateOption();
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an interrupted import at the line or record that it printed", HelpName = "NUMBER" };
-        var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, especially far from the hub" };
+        var inOrder = new Option<bool>("--in-order") { Description = "Write batches one at a time, in the order of the file. Slower, especially far from the hub" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show the keys that would change, and write nothing" };
+        var inParts = new Option<bool>("--in-parts")
+        {
+            Description = "Use batches if an import that deletes keys exceeds one transaction: 250,000 changes or 100 MiB",
+        };
+        var skip = new Option<bool>(ImportPlan.SkipOption) { Description = "Leave out rows that cannot be imported, and keep their stored keys" };
+        var drop = new Option<string[]>(ImportPlan.DropOption)
+        {
+            Description = "Confirm that the stored rows lose this column; repeat it for several", HelpName = "NAME",
+        };
         var table = new CsvOptions();
         var overrideGuard = ValueCommands.OverrideGuard();
         return add(
@@ -39,6 +52,7 @@ internal static class ImportCommand
                 "qs import redirects redirects.csv --key-column from --value-column to --delete-missing --max-delete 10% --yes")
             {
                 keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, maxDelete, yes, dryRun, overrideGuard,
+                inParts, skip, drop,
                 table.Key, table.KeySeparator, table.KeepKey, table.Values, table.Json, table.DecimalCommas, table.Texts, table.Nulls,
                 table.Expires, table.TimeZone, table.Rows, table.Quotes, table.Columns, table.Separator, table.Encoding,
             },
@@ -59,6 +73,7 @@ internal static class ImportCommand
                     IsDryRun = parsed.GetValue(dryRun), HasOwnBatch = parsed.GetResult(batch) is { Implicit: false },
                     Columns = table.ReadColumns(parsed, asked), Encoding = table.ReadEncoding(parsed),
                     MaxDelete = MaxDelete.Parse(parsed.GetValue(maxDelete) ?? []),
+                    InParts = parsed.GetValue(inParts), SkipsBadRows = parsed.GetValue(skip), DropColumns = parsed.GetValue(drop) ?? [],
                 };
                 if (plan.From < 0 || (plan.From > 0 && !plan.IsResumable))
                 {

@@ -7,7 +7,8 @@ namespace Quicksilver.Cli.Import;
 /// Says why records are left out. To people a reason is said a few times and then counted: a file of the wrong kind has one fault, not thousands.
 /// Scripts, with <c>--json</c>, get every record.
 /// </summary>
-internal sealed class Complaints(Invocation run, string unit, ProgressLine progress)
+/// <param name="skips">True if bad records do not prevent the import.</param>
+internal sealed class Complaints(Invocation run, string unit, bool skips, ProgressLine progress)
 {
     /// <summary>How often one reason is said.</summary>
     private const int MaxEqual = 3;
@@ -20,13 +21,19 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
     /// <summary>Of the records that are imported.</summary>
     public ImportWarnings Warnings { get; } = new(run, unit);
 
+    /// <summary>The bad records.</summary>
     public long Count { get; private set; }
+
+    /// <summary>The records that their format leaves out by design.</summary>
+    public long ByDesign { get; private set; }
+
+    public bool IsRefused => Count > 0 && !skips;
 
     public long Unsaid { get; private set; }
 
-    public void Add(long number, string reason)
+    public void Add(long number, string reason, bool isByDesign)
     {
-        Count++;
+        (Count, ByDesign) = isByDesign ? (Count, ByDesign + 1) : (Count + 1, ByDesign);
         if (run.Json)
         {
             run.WriteJson(json =>
@@ -38,7 +45,8 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
         }
 
         var before = _reasons.GetValueOrDefault(reason);
-        if (before == MaxEqual || Count - Unsaid > MaxSaid)
+        var isFirstBad = !isByDesign && Count == 1;
+        if (!isFirstBad && (before == MaxEqual || Count + ByDesign - Unsaid > MaxSaid))
         {
             Unsaid++;
             return;
@@ -46,7 +54,8 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
 
         _reasons[reason] = before + 1;
         progress.Clear();
-        run.Errors.WriteLine(FormattableString.Invariant($"qs: {unit} {number} is left out: {reason.TrimEnd('.')}."));
+        var verdict = skips || isByDesign ? "is left out" : "cannot be imported";
+        run.Errors.WriteLine(FormattableString.Invariant($"qs: {unit} {number} {verdict}: {reason.TrimEnd('.')}."));
     }
 
     public void SayRest()
@@ -55,7 +64,7 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
         if (Unsaid > 0)
         {
             run.Errors.WriteLine(
-                $"qs: Skipped {English.Count(Unsaid, $"more {unit}")}. To list every skipped {unit} with its reason, add --json.");
+                $"qs: {English.Count(Unsaid, $"more {unit}")} cannot be imported. To list each with its reason, add --json.");
         }
     }
 }

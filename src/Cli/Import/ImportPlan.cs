@@ -9,6 +9,8 @@ namespace Quicksilver.Cli.Import;
 internal sealed record ImportPlan(
     string Path, ImportFormat? Format, int Batch, double Rate, byte[] Prefix, bool DeletesMissing, bool IsSure, bool OverridesGuard)
 {
+    public const string SkipOption = "--skip-bad-rows", DropOption = "--drop-column";
+
     public string Name => Path == "-" ? "Standard input" : $"'{Path}'";
 
     /// <summary>What is put before each key of the file. <see cref="Prefix"/> starts with it.</summary>
@@ -22,6 +24,12 @@ internal sealed record ImportPlan(
     public bool IsDryRun { get; init; }
 
     public MaxDelete MaxDelete { get; init; }
+
+    public bool SkipsBadRows { get; init; }
+
+    public bool InParts { get; init; }
+
+    public string[] DropColumns { get; init; } = [];
 
     /// <summary>True if the user has limited the size of a transaction.</summary>
     public bool HasOwnBatch { get; init; }
@@ -43,11 +51,18 @@ internal sealed record ImportPlan(
     public bool IsNamed(params string[] parts) =>
         System.IO.Path.GetFileName(Path).Split('.').Intersect(parts, StringComparer.OrdinalIgnoreCase).Any();
 
-    public ImportSettings ToSettings() => new()
+    /// <param name="isPipe">A settings file is read as a whole, also from a pipe.</param>
+    public ImportSettings ToSettings(bool isPipe) => new()
     {
-        Prefix = Prefix, IsReplacement = DeletesMissing, IsDryRun = !Writes, OverridesGuard = OverridesGuard, IsInOrder = IsInOrder,
-        BatchRows = Batch, DeletionRows = Batch, AtomicRows = HasOwnBatch || Rate > 0 ? Batch : Limits.MaxMutations, Rate = Rate,
-        PutsDespiteRefusedDeletes = true, OverrideOption = "--override-guard", InputName = "file",
+        Prefix = Prefix, IsReplacement = DeletesMissing, IsDryRun = !Writes, InputName = "file",
+        List = new()
+        {
+            Options = new() { OverrideGuard = OverridesGuard }, BatchRows = Batch, Rate = Rate, IsInOrder = IsInOrder,
+            Always = isPipe && IsResumable ? BatchReason.Pipe : HasOwnBatch || Rate > 0 ? BatchReason.Asked : BatchReason.None,
+            IfTooLarge = InParts ? BatchReason.InParts : BatchReason.None,
+        },
+        MinColumnRows = Format == ImportFormat.Csv ? 1 : Format is null or ImportFormat.Ndjson or ImportFormat.Json ? VanishedColumns.ManyRows : null,
+        DropColumns = DropColumns, DropOption = names => string.Join(' ', names.Select(name => $"{DropOption} {Shell.Word(name)}")),
         MaxDeletes = MaxDelete.Keys, MaxDeletePercent = MaxDelete.Percent,
         MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option, NoLimitOption = $"{MaxDelete.Option} 100%",
     };

@@ -15,21 +15,24 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     /// <summary>Null unless the import has ended early.</summary>
     public long? ResumeAt { get; set; }
 
-    /// <summary>Why the deletions of a preview would be refused; null if they would not.</summary>
+    /// <summary>Why the real run of a preview would be refused; null if it would not.</summary>
     public string? ForeseenRefusal { get; set; }
-
-    public long Expired { get; set; }
 
     public long Outside { get; set; }
 
-    private ImportSummary Summary =>
-        new(plan, _tally, importer.IsAtomic) { Invalid = complaints.Count, Expired = Expired, Outside = Outside };
+    /// <summary>True once a record could be read.</summary>
+    public bool HasRecords { get; set; }
+
+    private ImportSummary Summary => new(plan, _tally, importer.IsAtomic)
+    {
+        Reason = importer.List.Reason, Invalid = complaints.IsRefused ? 0 : complaints.Count + complaints.ByDesign, Outside = Outside,
+    };
 
     public void AddLeftOut(ReadRecord read)
     {
         if (read.Problem is { } problem)
         {
-            complaints.Add(read.Number, problem);
+            complaints.Add(read.Number, problem, read.IsByDesign);
         }
         else if (SettingsFiles.Reads(plan.Format))
         {
@@ -49,9 +52,13 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         {
             PrintWritten(isFinished);
         }
-        else if (isFinished)
+        else if (isFinished || ForeseenRefusal is not null)
         {
             PrintPreview();
+        }
+        else if (plan.IsDryRun && run.Json)
+        {
+            run.WriteJson(json => WriteCounts(json, isFinished));
         }
     }
 
@@ -68,7 +75,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         {
             run.Errors.WriteLine("qs: to import lines of NAME=VALUE, add --format env");
         }
-        else if (plan.Format is null && complaints.Count > 1 && _tally.Written + _tally[RowOutcome.Unchanged] == 0)
+        else if (plan.Format is null && complaints.Count > 0 && !HasRecords)
         {
             run.Errors.WriteLine("qs: for a table add --format csv, and for one key on each line --format list");
         }
@@ -79,7 +86,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         run.Errors.WriteLines(Summary.OfPreview(isRefused: ForeseenRefusal is not null));
         if (plan.IsDryRun && run.Json)
         {
-            run.WriteJson(json => WriteCounts(json, isFinished: true));
+            run.WriteJson(json => WriteCounts(json, isFinished: ForeseenRefusal is null));
         }
     }
 
@@ -90,6 +97,11 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
             run.Resumption = $"Run the command again with --from {first}.";
             run.Errors.WriteLine(
                 $"qs: The import has processed everything before {plan.Unit} {first}. To resume it, add --from {first}");
+        }
+
+        if (importer.LoadAdvice is { } advice)
+        {
+            run.Errors.WriteLine($"qs: {advice}");
         }
 
         if (run.Json)
@@ -106,9 +118,14 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         json.WriteNumber("imported", _tally.Put);
         json.WriteNumber("unchanged", _tally[RowOutcome.Unchanged]);
         json.WriteNumber("deleted", _tally[RowOutcome.Deleted]);
-        json.WriteNumber("expired", Expired);
+        json.WriteNumber("expired", _tally[RowOutcome.Expired]);
         json.WriteNumber("outsidePrefix", Outside);
         json.WriteNumber("bad", complaints.Count);
+        if (complaints.ByDesign > 0)
+        {
+            json.WriteNumber("leftOut", complaints.ByDesign);
+        }
+
         if (_tally.Unknown > 0)
         {
             json.WriteNumber("unknown", _tally.Unknown);
@@ -130,7 +147,12 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
             json.WriteNumber("changed", _tally[RowOutcome.Changed]);
         }
 
-        if (plan.DeletesMissing && isFinished)
+        if (!importer.IsAtomic && importer.List.Reason != BatchReason.None)
+        {
+            json.WriteString("batches", JsonNamingPolicy.CamelCase.ConvertName(importer.List.Reason.ToString()));
+        }
+
+        if (isFinished)
         {
             json.WriteBoolean("atomic", importer.IsAtomic);
             json.WriteNumber("revision", importer.Revision.Value);

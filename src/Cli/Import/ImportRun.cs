@@ -23,6 +23,7 @@ internal sealed class ImportRun
     private readonly ImportPlan _plan;
     private readonly Stream _input;
     private readonly ProgressLine _progress;
+    private readonly ImportSettings _settings;
     private readonly Importer _importer;
     private readonly Complaints _complaints;
     private readonly ImportReport _report;
@@ -30,14 +31,17 @@ internal sealed class ImportRun
     private readonly bool _mayBeStaged;
     private long _last;
     private long _lastAdded;
-    private long _done;
+    private long _read;
+    private long _kept;
+    private long? _firstKeyless;
 
     private ImportRun(Invocation run, IKeyspace keyspace, ImportPlan plan, Stream input, ProgressLine progress)
     {
         (_run, _keyspace, _plan, _input, _progress) = (run, keyspace.Name, plan, input, progress);
-        var settings = plan.ToSettings() with { IsLive = !input.CanSeek, OnRow = OnRow, HasAllRights = run.HasAllRights };
-        _importer = new(keyspace, settings, run.Cancellation);
-        _complaints = new(run, plan.Unit, progress);
+        _settings = plan.ToSettings(isPipe: !input.CanSeek);
+        var writing = _settings.List with { HasAllRights = run.HasAllRights, OnProgress = OnProgress };
+        _importer = new(keyspace, _settings with { List = writing, OnRow = OnRow, OnFirstLoad = OnFirstLoad }, run.Cancellation);
+        _complaints = new(run, plan.Unit, plan.SkipsBadRows, progress);
         _report = new(run, plan, _importer, _complaints);
         _mayBeStaged = RolloutNames.AsNext(keyspace.Name.Value) is not null;
     }
@@ -68,76 +72,78 @@ internal sealed class ImportRun
 
     private async Task<int> ImportAsync(IAsyncEnumerable<ReadRecord> records, (long, DateTime) begun)
     {
-        var (isComplete, isRead, isFinished) = (true, false, false);
+        var isFinished = false;
         try
         {
             await ReadAsync(records);
-            isRead = true;
-            if (_plan.Writes && _last < _plan.From)
-            {
-                throw new InvalidDataException($"{_plan.Name} has nothing from {_plan.Unit} {_plan.From} on. Check --from.");
-            }
-
-            isComplete = !_plan.DeletesMissing || await TryDeleteMissingAsync(begun);
+            await ThrowIfIncompleteAsync(begun);
+            await CheckAsync();
             await _importer.FinishAsync();
             isFinished = true;
         }
         finally
         {
             // How far a failed import got decides whether to run it again.
-            await _importer.DrainAsync();
+            await _importer.DisposeAsync();
             _progress.Clear();
-            var hasStored = !_importer.IsHolding && _importer.Tally.Written + _importer.Tally[RowOutcome.Unchanged] > 0;
-            _report.ResumeAt = !isRead && hasStored && _plan.IsResumable ? _importer.FirstOpen ?? _lastAdded + 1 : null;
+            var hasStarted = _importer.List.Batches is not null || (_settings.IsLive && _importer.List.Count == 0);
+            var hasStored = hasStarted && _importer.Tally.Written + _importer.Tally[RowOutcome.Unchanged] > 0;
+            var open = _importer.FirstOpen ?? (_settings.IsLive ? _lastAdded + 1 : null);
+            _report.ResumeAt = !isFinished && hasStored && _plan.IsResumable && open < long.MaxValue ? open : null;
             _report.Print(isFinished);
         }
 
         await _segments.WarnAsync(_run, _keyspace.Value);
-        if (_report.ForeseenRefusal is { } refusal)
-        {
-            _run.Warn(refusal);
-        }
-
-        if (!_plan.Writes && !_plan.IsDryRun)
-        {
-            return ExitCodes.Usage;
-        }
-
-        // Scripts rely on a dry run that only warns of a guard.
-        if (_importer.Deletions.ExceedsOwnLimit)
-        {
-            return ExitCodes.Guarded;
-        }
-
-        return _complaints.Count == 0 && isComplete ? ExitCodes.Ok : ExitCodes.Error;
+        return _plan.Writes || _plan.IsDryRun ? ExitCodes.Ok : ExitCodes.Usage;
     }
 
+    /// <summary>A file is read to its end also after a bad row, so that one run reports all of them.</summary>
     private async Task ReadAsync(IAsyncEnumerable<ReadRecord> records)
     {
         // It holds nothing, and must not be disposed while it waits for a pipe, which is where a failed commit leaves it.
         var reading = records.GetAsyncEnumerator();
-        while (await NextAsync(reading))
+        while (!(_complaints.IsRefused && _settings.List.Always == BatchReason.Pipe) && await NextAsync(reading))
         {
-            if (Select(RecordReader.Below(_plan.Into, reading.Current)) is { } record)
+            var read = RecordReader.Below(_plan.Into, reading.Current);
+            if (read.Record is { IsChange: true } or { Event: ImportEvent.Progress })
+            {
+                await _importer.BeginChangesAsync();
+            }
+
+            if (Select(read) is { } record && !_complaints.IsRefused)
             {
                 await _importer.AddAsync(ToRow(record));
                 _lastAdded = _last;
             }
+
+            if (_read++ % ProgressRecords == 0)
+            {
+                double? share = _input.CanSeek && _input.Length > 0 ? _input.Position / (double)_input.Length : null;
+                _progress.Show(_settings.IsLive ? null : "comparing", share, () => Wording.English.Count(_read, "record"));
+            }
         }
 
-        await _importer.FlushAsync();
+        if (_complaints.IsRefused)
+        {
+            await (_settings.IsLive ? _importer.FlushAsync() : Task.CompletedTask);
+            var (count, skip) = (Wording.English.Count(_complaints.Count, _plan.Unit), $"or add {ImportPlan.SkipOption}");
+            throw new InvalidDataException(_importer.Tally.Written > 0
+                ? $"The import has stopped at {_plan.Unit} {_last}. Correct it, {skip}."
+                : $"{_plan.Name} has {count} that cannot be imported. Nothing was changed. Correct the input, {skip}.");
+        }
     }
 
-    /// <summary>Returns null for a record that is bad, expired, outside of the prefix, or before the line of <c>--from</c>.</summary>
+    /// <summary>Returns null for a record that is bad, outside of the prefix, or before the line of <c>--from</c>.</summary>
     private ImportRecord? Select(ReadRecord read)
     {
         _last = read.Number;
         if (read.Record is not { } record)
         {
-            _report.AddLeftOut(read);
+            LeaveOut(read);
             return null;
         }
 
+        _report.HasRecords = true;
         ThrowIfExcerpt(record);
         if (record.Event == ImportEvent.Progress)
         {
@@ -156,17 +162,36 @@ internal sealed class ImportRun
             return null;
         }
 
-        // The file has the key of an expired record too, because the clock of this machine must delete nothing.
-        var isExpired = record.Expires is { } expires && expires <= TimeProvider.System.GetUtcNow();
-        var isImported = !isExpired && _last >= _plan.From;
+        var isImported = _last >= _plan.From;
         if (_plan.DeletesMissing)
         {
-            _importer.Keys.Add(record.Key, isImported);
+            _importer.Keys.Add(record.Key, isImported && !IsExpired(record));
         }
 
         _complaints.Warnings.Add(read.Warnings);
-        _report.Expired += isExpired ? 1 : 0;
         return isImported ? record : null;
+    }
+
+    /// <summary>A replacement keeps the stored key of a record that is left out.</summary>
+    private void LeaveOut(ReadRecord read)
+    {
+        if (read is { Problem: not null, Key: { } other } && !other.AsSpan().StartsWith(_plan.Prefix))
+        {
+            _report.Outside++;
+        }
+        else if (read.Problem is null || _last >= _plan.From)
+        {
+            _report.AddLeftOut(read);
+        }
+
+        if (read.Problem is not null && _plan.DeletesMissing)
+        {
+            _firstKeyless ??= read.Key is null ? _last : null;
+            if (read.Key is { Length: > 0 and <= Limits.MaxKeyBytes } key && key.AsSpan().StartsWith(_plan.Prefix))
+            {
+                _kept += _importer.Keys.Add(Key.From(key), isImported: false) ? 1 : 0;
+            }
+        }
     }
 
     private void ThrowIfExcerpt(ImportRecord record)
@@ -183,72 +208,106 @@ internal sealed class ImportRun
         }
     }
 
+    private static bool IsExpired(ImportRecord record) => record.Expires is { } end && end <= TimeProvider.System.GetUtcNow();
+
     private ImportRow ToRow(ImportRecord record)
     {
         var mutation = record.Event switch
         {
-            ImportEvent.Put => Mutation.Put(record.Key, record.Value, record.Metadata),
+            ImportEvent.Put when !IsExpired(record) => Mutation.Put(record.Key, record.Value, record.Metadata),
             ImportEvent.PrefixDeleted => Mutation.DeletePrefix(record.Key),
             _ => Mutation.Delete(record.Key),
         };
         return new(mutation, _last) { Expires = record.Expires, IsOrdered = record.IsChange };
     }
 
-    /// <summary>A file that is truncated, corrupted, empty or still being written must not empty a keyspace.</summary>
-    private async Task<bool> TryDeleteMissingAsync((long, DateTime) begun)
+    /// <summary>A file that is empty or still being written, or the error page of a download, must not replace a list.</summary>
+    private async Task ThrowIfIncompleteAsync((long, DateTime) begun)
     {
-        var problem = (_complaints.Count, _importer.Keys.Count) switch
+        var problem = _plan switch
         {
-            ( > 0, _) => "records of the file were left out",
-            (_, 0) => "the file has no records",
-            _ when StateOf(_input) != begun => "the file was changed while it was read",
+            _ when StateOf(_input) != begun => "was changed while it was read",
+            _ when _last < _plan.From => $"has nothing from {_plan.Unit} {_plan.From} on. Check --from",
+            { DeletesMissing: false } => null,
+            _ when _importer.Keys.Count == _kept => "has no records, so it would delete all keys",
             _ => null,
         };
-        _progress.Clear();
+        if (problem is null && _plan.DeletesMissing && (_firstKeyless is not null || MayBeMessage))
+        {
+            await _importer.FlushAsync();
+            var (stored, missing, _) = await _importer.Keys.FindMissingAsync(_run.Cancellation);
+            if (_firstKeyless is { } line && missing > 0)
+            {
+                problem = $"lacks {Wording.English.Count(missing, "stored key")}, and may have one in {_plan.Unit} {line}, whose key cannot "
+                    + $"be read. Correct or remove that {_plan.Unit}, or import without --delete-missing";
+            }
+            else if (MayBeMessage && missing == stored && missing > _importer.Keys.Count)
+            {
+                problem = $"is very short, and has none of the {stored} stored keys. Did its download fail? "
+                    + "If it is meant, add --override-guard, or import it without --delete-missing first";
+            }
+        }
+
         if (problem is not null)
         {
-            await _run.Errors.WriteLineAsync($"qs: no key is deleted, because {problem}.");
-            return false;
+            throw new InvalidDataException($"{_plan.Name} {problem}. Nothing was changed.");
         }
-
-        if (_plan is { IsTable: true, OverridesGuard: false } && _importer.Keys.Count <= MessageLines
-            && await _importer.Keys.FindMissingAsync(_run.Cancellation) is var (stored, missing, _)
-            && missing == stored && missing > _importer.Keys.Count)
-        {
-            throw new InvalidDataException($"{_plan.Name} is very short, and has none of the {stored} stored keys. Did its download fail? "
-                + "No key was deleted. If it is meant, add --override-guard, or import it without --delete-missing first.");
-        }
-
-        await _importer.DeleteMissingAsync(_plan.Writes ? null : refusal => _report.ForeseenRefusal = refusal);
-        if (_importer.Deletions.IsLeftToHub && _run.IsOfPrincipal && !_plan.OverridesGuard)
-        {
-            _progress.Clear();
-            _run.Warn("a guard on deletes cannot be checked in advance, so it counts each transaction, not the whole import. "
-                + $"To check it, these credentials need --read {DeleteLimits.GuardsKeyspace} and --read {_keyspace}.");
-        }
-
-        return true;
     }
 
-    private void OnRow(ImportRow row)
+    private bool MayBeMessage => _plan is { IsTable: true, OverridesGuard: false } && _importer.Keys.Count <= MessageLines;
+
+    /// <summary>A dry run lists its differences before it fails.</summary>
+    private async Task CheckAsync()
+    {
+        try
+        {
+            await _importer.CheckAsync();
+
+            // The hub judges the values of one revision before it writes any.
+            if (!_plan.OverridesGuard && _importer.List is { Count: > 0, Batches: null } list && (!_plan.Writes || list.Reason != BatchReason.None))
+            {
+                _progress.Clear();
+                await StoredGuards.CheckAsync(_run, _keyspace, list);
+            }
+        }
+        catch (QuicksilverException e) when (!_plan.Writes && (e.Code == QuicksilverErrorCode.GuardRefused || _importer.List.IsTooLarge))
+        {
+            _report.ForeseenRefusal = e.Message;
+            await _importer.FinishAsync();
+            throw;
+        }
+    }
+
+    private void OnRow(ListChange row)
     {
         _ = row.IsPut ? _segments.Put(row.Key, row.Mutation.Value.Span, row.Outcome == RowOutcome.Changed) : _segments.Delete(row.Key);
-        if (!_plan.Writes && row.Outcome != RowOutcome.Unchanged)
+        if (!_plan.Writes && row.Outcome is not (RowOutcome.Unchanged or RowOutcome.Expired))
         {
             _progress.Clear();
             Preview.Say(_run, row.IsPut ? "put" : "deleted", row.Key);
-            return;
         }
-
-        if (_plan.Writes && _mayBeStaged)
+        else if (_plan.Writes && _mayBeStaged)
         {
             _run.StagedWrites.Add(_keyspace.Value, row.Mutation.Kind == MutationKind.DeletePrefix ? [] : [row.Key]);
         }
+    }
 
-        if (_done++ % Math.Min(_plan.Batch, ProgressRecords) == 0)
+    private void OnProgress(long done, long all)
+    {
+        if (!_settings.IsLive)
         {
-            double? share = row.IsPut && _input.CanSeek && _input.Length > 0 ? _input.Position / (double)_input.Length : null;
-            _progress.Show(null, share, () => Wording.English.Count(_done, "record"));
+            _progress.Show("writing", done / (double)all, () => Wording.English.Count(done, "change"));
+        }
+    }
+
+    private void OnFirstLoad(bool isMarked)
+    {
+        _progress.Clear();
+        if (_run.Around.ErrorsAreSeen || (isMarked && _settings.IsLive))
+        {
+            _run.Errors.WriteLine(isMarked
+                ? "qs: Tables and settings of these keys wait until the load is complete."
+                : "qs: Tables and settings of these keys get each batch of this load.");
         }
     }
 
@@ -266,7 +325,8 @@ internal sealed class ImportRun
         catch (FormatException e)
         {
             var advice = e.InnerException is DecoderFallbackException ? $" To import it as it is, {TextInput.EncodingAdvice}" : "";
-            throw new InvalidDataException($"{_plan.Name} cannot be imported: {e.Message} Nothing was imported.{advice}", e);
+            var end = _importer.List.Batches is null ? "Nothing was imported." : "The import has stopped.";
+            throw new InvalidDataException($"{_plan.Name} cannot be imported: {e.Message} {end}{advice}", e);
         }
         catch (DecoderFallbackException e)
         {

@@ -1,5 +1,6 @@
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Import;
 
@@ -18,5 +19,43 @@ internal static class StoredGuards
         }
 
         return row.GetValueOrDefault();
+    }
+
+    /// <summary>Throws what the hub would answer to the first value of a list that a guard refuses.</summary>
+    public static async Task CheckAsync(Invocation run, KeyspaceName keyspace, ListWriter list)
+    {
+        var row = await ReadAsync(run, keyspace, "only the hub checks values, for each transaction");
+        if (GuardRule.OfStored(row.Span) is not { } rule || (rule with { Deletes = null, DeletedPercent = null }).IsEmpty)
+        {
+            return;
+        }
+
+        await list.PreviewAsync(change =>
+        {
+            if (change.IsPut && Judge(rule, change.Mutation.Value.Span, change.StoredBytes) is { } breach)
+            {
+                throw new QuicksilverException(
+                    QuicksilverErrorCode.GuardRefused,
+                    $"The guard '{GuardRule.WordOf(breach.Kind)}' of keyspace '{keyspace}' refuses this: the value of "
+                    + $"'{Names.Shown(change.Key.ToString())}' {breach.Text}. Nothing was changed. "
+                    + "If it is meant, repeat it with --override-guard", WriteOutcome.NotCommitted);
+            }
+        });
+    }
+
+    /// <param name="storedBytes">The length of the value that it replaces; null if there is none.</param>
+    public static GuardBreach? Judge(GuardRule rule, ReadOnlySpan<byte> value, int? storedBytes)
+    {
+        // If the work is not enough there is no answer, and the hub gives one.
+        var work = Limits.MaxGuardWork;
+        var breach = value.Length > Limits.MaxValueBytes ? rule.JudgeLarge() : rule.Judge(value, ref work);
+        if (breach is not null && work >= 0)
+        {
+            return breach;
+        }
+
+        return storedBytes is { } before && rule.IsTooMuch(before, value.Length)
+            ? new(GuardKind.SizeChange, $"has {value.Length} bytes, and had {before}")
+            : null;
     }
 }

@@ -9,7 +9,7 @@ internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isA
 {
     public long Invalid { get; init; }
 
-    public long Expired { get; init; }
+    public BatchReason Reason { get; init; }
 
     public long Outside { get; init; }
 
@@ -17,19 +17,17 @@ internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isA
 
     public string OfPreview(bool isRefused)
     {
-        if (isRefused)
-        {
-            var puts = tally.Put > 0 ? $"This would import {DescribePuts()}. " : "";
-            return $"qs: {puts}The deletion of {Count(Deleted, "key")} would be rejected.{DescribeUnwritten()}{Environment.NewLine}"
-                + "qs: Nothing was changed.";
-        }
-
         if (tally.Written == 0)
         {
             return $"qs: This would change nothing.{DescribeUnwritten()}";
         }
 
         var changes = ListNonZero((tally.Put, $"import {DescribePuts()}"), (Deleted, $"delete {Count(Deleted, "key")}"));
+        if (isRefused)
+        {
+            return $"qs: This would {changes}, but it is refused.{DescribeUnwritten()}";
+        }
+
         var advice = plan.IsDryRun ? "" : " To confirm, add --yes.";
         return $"qs: This would {changes}{DescribeTransactions()}.{DescribeUnwritten()}{Environment.NewLine}"
             + $"qs: Nothing was changed.{advice}";
@@ -58,19 +56,21 @@ internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isA
             : $"{Count(tally.Put, "record")} ({Count(added, "new", "new")}, {Count(changed, "changed", "changed")})";
     }
 
-    private string DescribeTransactions() => (plan.DeletesMissing, isAtomic) switch
+    private string DescribeTransactions() => (isAtomic, Reason) switch
     {
-        (false, _) => "",
-        (true, true) => ", in one transaction",
-        (true, false) => ", in several transactions",
+        (true, _) => plan.DeletesMissing ? ", in one transaction" : "",
+        (_, BatchReason.Asked) when !plan.DeletesMissing => "",
+        (_, BatchReason.None or BatchReason.Asked) => ", in several transactions",
+        _ => $", in several transactions, because {Reason.Explain()}",
     };
 
     private string DescribeUnwritten()
     {
         var unchanged = tally[RowOutcome.Unchanged];
+        var expired = tally[RowOutcome.Expired];
         var skipped = ListNonZero(
             (Invalid, $"{Count(Invalid, plan.Unit)} that cannot be imported"),
-            (Expired, Count(Expired, "expired record")),
+            (expired, Count(expired, "expired record")),
             (Outside, $"{Count(Outside, "record")} outside the prefix"));
         return (unchanged > 0 ? $" {Count(unchanged, "record was", "records were")} already up to date." : "")
             + (skipped.Length > 0 ? $" Skipped {skipped}." : "");

@@ -1,11 +1,8 @@
 namespace Quicksilver.Client;
 
-/// <summary>The rows of one transaction, or of one comparison.</summary>
-/// <param name="number">Counts the transactions of the import, from 1.</param>
-internal sealed class ImportBatch(long number = 0)
+/// <summary>The rows of one comparison.</summary>
+internal sealed class ImportBatch
 {
-    public long Number => number;
-
     public List<ImportRow> Rows { get; } = [];
 
     /// <summary>Of keys, values and metadata.</summary>
@@ -17,7 +14,7 @@ internal sealed class ImportBatch(long number = 0)
     /// <summary>The timestamp of its first row.</summary>
     public long StartedAt { get; private set; }
 
-    /// <summary>The transactions up to this number are written before the batch is sent.</summary>
+    /// <summary>The comparison includes the import's own batches up to this number.</summary>
     public long After { get; set; }
 
     public void Add(ImportRow row, TimeProvider time)

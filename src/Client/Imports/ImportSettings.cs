@@ -1,27 +1,24 @@
-using Quicksilver.Model;
-
 namespace Quicksilver.Client;
 
 /// <summary>How an <see cref="Importer"/> works. <c>qs import</c> and <see cref="ReplaceOptions"/> both lead here.</summary>
 internal sealed record ImportSettings
 {
-    public const int DefaultBatchRows = 500;
-
     /// <summary>How long a row of a live input waits for others to share its transaction.</summary>
     public static readonly TimeSpan MaxAge = TimeSpan.FromMilliseconds(300);
 
     /// <summary>All keys of the input start with it, and a replacement deletes only below it.</summary>
     public ReadOnlyMemory<byte> Prefix { get; init; }
 
-    /// <summary>True if the import remembers its keys, and holds its differences back for one transaction.</summary>
+    /// <summary>True if the import deletes the keys that its input lacks.</summary>
     public bool IsReplacement { get; init; }
 
     public bool IsDryRun { get; init; }
 
-    public bool OverridesGuard { get; init; }
+    /// <summary>How the differences are written. The importer adds what it learns from the input.</summary>
+    public ListSettings List { get; init; } = new();
 
-    /// <summary>True if the caller is known to have no limits on its rights, so that no guard is hidden from it.</summary>
-    public bool HasAllRights { get; init; }
+    /// <summary>True for an input that may pause, such as a pipe. Its rows are written as they arrive.</summary>
+    public bool IsLive => List.Always == BatchReason.Pipe && !IsDryRun;
 
     /// <inheritdoc cref="ReplaceOptions.MaxDeletes"/>
     public long? MaxDeletes { get; init; }
@@ -29,29 +26,15 @@ internal sealed record ImportSettings
     /// <inheritdoc cref="ReplaceOptions.MaxDeletePercent"/>
     public double? MaxDeletePercent { get; init; }
 
-    /// <summary>The most differences that a replacement writes as its one transaction.</summary>
-    public int AtomicRows { get; init; } = Limits.MaxMutations;
+    /// <summary>So many rows must lose a member before it counts as a column; null if the values are documents and not rows.</summary>
+    public int? MinColumnRows { get; init; } = VanishedColumns.ManyRows;
 
-    /// <summary>Rows of each transaction if there are several.</summary>
-    public int BatchRows { get; init; } = DefaultBatchRows;
+    /// <inheritdoc cref="ReplaceOptions.DropColumns"/>
+    public IReadOnlyList<string> DropColumns { get; init; } = [];
 
-    /// <summary>The same for missing keys, if their total is known to pass the guard.</summary>
-    public int DeletionRows { get; init; } = Limits.MaxMutations;
-
-    /// <summary>The most rows that are written in a second; 0 for no limit.</summary>
-    public double Rate { get; init; }
-
-    /// <summary>One transaction at a time, so that revisions have the order of the input.</summary>
-    public bool IsInOrder { get; init; }
-
-    /// <summary>True for an input that may pause, such as a pipe.</summary>
-    public bool IsLive { get; init; }
-
-    /// <summary>True if the puts are written although rights or a guard refuse the deletions. Scripts of <c>qs</c> rely on that.</summary>
-    public bool PutsDespiteRefusedDeletes { get; init; }
-
-    /// <summary>How the caller overrides a guard, for the message of a refusal.</summary>
-    public string OverrideOption { get; init; } = "OverrideGuard = true";
+    /// <summary>How the caller confirms that these columns may go.</summary>
+    public Func<IEnumerable<string>, string> DropOption { get; init; } =
+        names => $"{nameof(ReplaceOptions.DropColumns)} = [{string.Join(", ", names.Select(name => $"\"{name}\""))}]";
 
     /// <summary>What the caller calls <see cref="MaxDeletes"/>.</summary>
     public string MaxDeletesOption { get; init; } = nameof(ReplaceOptions.MaxDeletes);
@@ -66,7 +49,10 @@ internal sealed record ImportSettings
     public string InputName { get; init; } = "input";
 
     /// <summary>Gets each row when its outcome is final.</summary>
-    public Action<ImportRow>? OnRow { get; init; }
+    public Action<ListChange>? OnRow { get; init; }
 
-    public TimeProvider Time { get; init; } = TimeProvider.System;
+    /// <summary>Is called before the first batch of a first load, with true if tables wait for its end.</summary>
+    public Action<bool>? OnFirstLoad { get; init; }
+
+    public TimeProvider Time => List.Time;
 }

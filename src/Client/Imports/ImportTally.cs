@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>Counts the rows of an import whose outcome is final.</summary>
-internal sealed class ImportTally(Action<ImportRow>? onRow)
+internal sealed class ImportTally(Action<ListChange>? onRow)
 {
     private readonly long[] _counts = new long[Enum.GetValues<RowOutcome>().Length];
 
@@ -22,16 +22,19 @@ internal sealed class ImportTally(Action<ImportRow>? onRow)
     /// <summary>The newest revision that the hub has answered with; none if nothing was sent.</summary>
     public Revision Revision { get; private set; }
 
-    public void Add(ImportRow row)
+    public void Add(ListChange row)
     {
         _counts[(int)row.Outcome]++;
         onRow?.Invoke(row);
     }
 
+    /// <summary>Counts rows that were not sent, because a later row has their key.</summary>
+    public void AddSuperseded(long rows) => _counts[(int)RowOutcome.Unchanged] += rows;
+
     /// <summary>Takes back the count of a row that was skipped, and that is sent after all.</summary>
     public void Reopen() => _counts[(int)RowOutcome.Unchanged]--;
 
-    public void Add(IEnumerable<ImportRow> rows, CommitResult result)
+    public void Add(IEnumerable<ListChange> rows, CommitResult result)
     {
         Revision = result.Revision > Revision ? result.Revision : Revision;
         Transactions += result.Status == CommitStatus.Committed ? 1 : 0;

@@ -4,13 +4,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// Makes a keyspace, or a prefix of it, equal to a list of rows, and writes only the differences. They are one transaction if they have
-/// at most 10,000 keys and 4 MiB. Otherwise they are written in batches, with the deletions last.
+/// Makes a keyspace, or a prefix of it, equal to a list of rows, and writes only the differences. They have one revision if they are at
+/// most 250,000 keys and 100 MiB. Larger ones are written in batches, which needs <see cref="ReplaceOptions.InParts"/> if keys are deleted.
 /// </summary>
 /// <remarks>
-/// The rows are enumerated once, in any order, and are not kept in memory. Nothing is deleted if the enumeration throws. No rows at all,
-/// a repeated key and a key outside of the prefix are an <see cref="ArgumentException"/>, and delete nothing either. After any failure
-/// the call can be repeated. A <see cref="QuicksilverException"/> has the outcome Committed if some batches were written.
+/// The rows are enumerated once, in any order, and only their differences are kept. Nothing is written if the enumeration throws. No rows
+/// at all, a repeated key and a key outside of the prefix are an <see cref="ArgumentException"/>, and change nothing either. After any
+/// failure the call can be repeated. A <see cref="QuicksilverException"/> has the outcome Committed if some batches were written.
 /// A call that would delete a neighbour of its prefix, such as <c>tenant/10/a</c> for <c>tenant/1</c>, is an <see cref="ArgumentException"/> too.
 /// </remarks>
 public static class KeyspaceReplaceExtensions

@@ -18,24 +18,26 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
 
         var settings = new ImportSettings
         {
-            Prefix = _prefix, IsReplacement = true, IsDryRun = options.DryRun, OverridesGuard = options.OverrideGuard, OnRow = Remember,
-            MaxDeletes = options.MaxDeletes, MaxDeletePercent = options.MaxDeletePercent,
+            Prefix = _prefix, IsReplacement = !options.KeepMissing, IsDryRun = options.DryRun, OnRow = Remember,
+            MaxDeletes = options.MaxDeletes, MaxDeletePercent = options.MaxDeletePercent, DropColumns = options.DropColumns ?? [],
+            List = new()
+            {
+                Options = new() { OverrideGuard = options.OverrideGuard },
+                IfTooLarge = options.InParts ? BatchReason.InParts : BatchReason.None,
+            },
         };
         var importer = new Importer(keyspace, settings, cancellation);
         var tally = importer.Tally;
         try
         {
-            await ImportAsync(importer, rows).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            await importer.DrainAsync().ConfigureAwait(false);
-            if (e is not QuicksilverException cause || options.DryRun || tally.Written + tally.Unknown == 0)
+            await using (importer.ConfigureAwait(false))
             {
-                throw;
+                await ImportAsync(importer, rows).ConfigureAwait(false);
             }
-
-            throw Interrupted(cause, tally);
+        }
+        catch (QuicksilverException e) when (importer.List.Written + importer.List.Unknown > 0)
+        {
+            throw importer.List.Interrupted(e, "replacement", importer.LoadAdvice ?? "It is safe to repeat.");
         }
 
         if (!options.DryRun && keyspace is IClientKeyspace { Client: { Session: { } seen } client })
@@ -60,23 +62,19 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
             var row = new ImportRow(put, importer.Keys.Count + 1);
             if (ProblemOf(row, importer.Keys) is { } problem)
             {
-                throw new ArgumentException($"Row {row.Line} {problem}. No key was deleted.", nameof(rows));
+                throw new ArgumentException($"Row {row.Line} {problem}. Nothing was changed.", nameof(rows));
             }
 
             await importer.AddAsync(row).ConfigureAwait(true);
         }
 
-        if (!options.KeepMissing)
+        if (!options.KeepMissing && importer.Keys.Count == 0)
         {
-            if (importer.Keys.Count == 0)
-            {
-                throw new ArgumentException(
-                    "There are no rows, so no key was deleted. To delete all keys on purpose, delete the prefix or the keyspace.", nameof(rows));
-            }
-
-            await importer.DeleteMissingAsync().ConfigureAwait(false);
+            throw new ArgumentException(
+                "There are no rows, so no key was deleted. To delete all keys on purpose, delete the prefix or the keyspace.", nameof(rows));
         }
 
+        await importer.CheckAsync().ConfigureAwait(false);
         await importer.FinishAsync().ConfigureAwait(false);
     }
 
@@ -112,7 +110,7 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
         return keys.Add(row.Key, isImported: true) ? null : $"repeats the key '{row.Key}'";
     }
 
-    private void Remember(ImportRow row)
+    private void Remember(ListChange row)
     {
         var keys = row.Outcome switch
         {
@@ -125,16 +123,5 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
         {
             keys.Add(row.Key);
         }
-    }
-
-    /// <summary>The cause speaks only of the last transaction, and may offer its operation id, which a replacement does not take.</summary>
-    private static QuicksilverException Interrupted(QuicksilverException cause, ImportTally tally)
-    {
-        var text = cause.OperationId is { } id ? KnownTexts.ReplaceRetryAdvice(cause.Message, id.ToString(), "") : cause.Message;
-        var unknown = tally.Unknown > 0 ? $", and perhaps {tally.Unknown} more" : "";
-        var advice = cause.Code == QuicksilverErrorCode.GuardRefused ? "" : " It is safe to repeat.";
-        return new(
-            cause.Code, $"The replacement has written {tally.Written} keys{unknown}.{advice} Its last step failed: {text}",
-            tally.Unknown > 0 ? WriteOutcome.Unknown : WriteOutcome.Committed, cause);
     }
 }

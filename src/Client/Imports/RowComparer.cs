@@ -4,14 +4,14 @@ namespace Quicksilver.Client;
 
 /// <summary>Compares the rows of an import with the stored ones, with many reads in flight, and passes them on in their order.</summary>
 /// <param name="onCompared">Gets each batch. Its <see cref="ImportBatch.After"/> is the last own transaction that the read includes.</param>
-internal sealed class RowComparer(StoredRows stored, BatchWriter writer, ImportSettings settings, Func<ImportBatch, Task> onCompared)
+internal sealed class RowComparer(StoredRows stored, ListWriter list, ImportSettings settings, Func<ImportBatch, Task> onCompared)
 {
     private const int MaxRows = 4_000, MaxBytes = 256 * 1024, MaxInFlight = 32;
 
     private readonly Queue<(ImportBatch Batch, Task<TimeSpan> Done)> _inFlight = new();
     private readonly TransferWindow _window = new(MaxInFlight);
     private ImportBatch _batch = new();
-    private int _batchRows = Math.Min(settings.BatchRows, MaxRows);
+    private int _batchRows = Math.Min(settings.List.BatchRows, MaxRows);
     private long _bytesInFlight;
     private bool _hasStarted;
     private bool _wasEmpty;
@@ -19,6 +19,9 @@ internal sealed class RowComparer(StoredRows stored, BatchWriter writer, ImportS
 
     /// <summary>The hub's position before the first comparison; null if the caller may not read the whole prefix.</summary>
     public LogPosition? Start { get; private set; }
+
+    /// <summary>True if the prefix had no key at the start.</summary>
+    public bool IsFirstLoad { get; private set; }
 
     /// <summary>The first line that was added and not passed on; null if there is none.</summary>
     public long? FirstOpen => (_inFlight.TryPeek(out var oldest) ? oldest.Batch : _batch).FirstLine;
@@ -60,14 +63,14 @@ internal sealed class RowComparer(StoredRows stored, BatchWriter writer, ImportS
             await StartAsync().ConfigureAwait(false);
         }
 
-        _batch.After = writer.Acknowledged;
+        _batch.After = list.Batches?.Acknowledged ?? 0;
         var done = CompareAsync(_batch);
         done.ObserveException();
         _inFlight.Enqueue((_batch, done));
         _bytesInFlight += _batch.Bytes;
         _batch = new();
         while (_inFlight.TryPeek(out var oldest)
-            && (oldest.Done.IsCompleted || _inFlight.Count > _window.Size || _bytesInFlight > BatchWriter.MaxBytesInFlight))
+            && (oldest.Done.IsCompleted || _inFlight.Count > _window.Size || _bytesInFlight > ListBatches.MaxBytesInFlight))
         {
             await TakeOldestAsync().ConfigureAwait(false);
         }
@@ -80,6 +83,7 @@ internal sealed class RowComparer(StoredRows stored, BatchWriter writer, ImportS
         {
             var first = await stored.AskHubAsync(settings.Prefix).ConfigureAwait(false);
             (Start, _wasEmpty) = (first.Position, first.Rows.Count == 0 && first.Cursor.IsEmpty);
+            IsFirstLoad = _wasEmpty;
             if (!_wasEmpty)
             {
                 stored.AllowScan(settings, first.Position);
@@ -93,11 +97,11 @@ internal sealed class RowComparer(StoredRows stored, BatchWriter writer, ImportS
 
     private async Task<TimeSpan> CompareAsync(ImportBatch batch)
     {
-        // A first import reads nothing. That skips no write, because each of its rows is written.
-        _wasEmpty = _wasEmpty && batch.Rows.TrueForAll(row => row is { IsPut: true, IsOrdered: false });
+        // A first import reads nothing. Only a pipe may have written a key that it then deletes.
+        _wasEmpty = _wasEmpty && batch.Rows.TrueForAll(row => !row.IsOrdered && (row.IsPut || !settings.IsLive));
         if (_wasEmpty)
         {
-            batch.Rows.ForEach(row => row.Outcome = RowOutcome.Added);
+            batch.Rows.ForEach(row => row.CompareWith(null));
             return TimeSpan.Zero;
         }
 

@@ -34,7 +34,7 @@ internal sealed class StoredRows(IKeyspace keyspace, CancellationToken cancellat
         var rows = rest ?? batch.Rows;
         if (rows.Count > 0)
         {
-            var isFew = rows.Count < ImportSettings.DefaultBatchRows && rows.Sum(row => row.Bytes) < FewBytes;
+            var isFew = rows.Count < ListSettings.DefaultBatchRows && rows.Sum(row => row.Bytes) < FewBytes;
             var options = isFew ? ReadOptions.Linearizable : await FindCurrentAsync(rows[0].Key.Memory).ConfigureAwait(false);
             await CompareAsync(rows, options).ConfigureAwait(false);
         }

@@ -1,0 +1,111 @@
+using System.Text.Json;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// Finds the columns that an import would drop: members of JSON objects that most stored rows have, and that none of the rows has
+/// which replace them. A sample shows the columns, so a usual import parses no row after it.
+/// </summary>
+internal sealed class VanishedColumns(ImportSettings settings)
+{
+    /// <summary>Fewer objects may be documents, whose members come and go.</summary>
+    public const int ManyRows = 10;
+
+    private const int SampleRows = 1_000, MaxNames = 10_000, MaxShown = 5;
+
+    /// <summary>How many stored rows of the sample have a name; -1 once a new row has had it.</summary>
+    private readonly Dictionary<string, int> _rowsWith = [];
+    private int _rows;
+
+    /// <summary>For a row that has been compared.</summary>
+    public void Add(ImportRow row)
+    {
+        if ((_rows == SampleRows && _rowsWith.Count == 0) || settings.MinColumnRows is null || !row.IsPut || row.IsOrdered
+            || row.Outcome is not (RowOutcome.Unchanged or RowOutcome.Changed))
+        {
+            return;
+        }
+
+        var isSampled = _rows < SampleRows;
+        foreach (var name in NamesOf(row.Mutation.Value.Span))
+        {
+            if (isSampled)
+            {
+                Note(name, -1);
+            }
+            else
+            {
+                _rowsWith.Remove(name);
+            }
+        }
+
+        if (!isSampled)
+        {
+            return;
+        }
+
+        foreach (var name in row is { Outcome: RowOutcome.Changed, Stored: { IsLeftOut: false } stored } ? NamesOf(stored.Value.Span) : [])
+        {
+            Note(name, _rowsWith.GetValueOrDefault(name) is >= 0 and var rows ? rows + 1 : -1);
+        }
+
+        if (++_rows == SampleRows)
+        {
+            _rowsWith.Keys.Except(Find()).ToList().ForEach(name => _rowsWith.Remove(name));
+        }
+    }
+
+    /// <summary>Null if no column has vanished from the rows so far.</summary>
+    public QuicksilverException? FindRefusal()
+    {
+        if (Find() is not [_, ..] names)
+        {
+            return null;
+        }
+
+        var shown = string.Join(", ", names.Take(MaxShown).Select(name => $"'{Names.Shown(name)}'"));
+        var more = names.Count > MaxShown ? $" and {names.Count - MaxShown} more" : "";
+        return new(
+            QuicksilverErrorCode.GuardRefused,
+            $"The {settings.InputName} lacks the {(names.Count > 1 ? "columns" : "column")} {shown}{more}, which the stored rows have and "
+            + "applications may read. Nothing was changed. If a column was renamed, give it its old name. "
+            + $"If no reader needs it, repeat it with {settings.DropOption(names.Take(MaxShown))}",
+            WriteOutcome.NotCommitted);
+    }
+
+    private List<string> Find() =>
+        [.. _rowsWith.Where(one => one.Value >= settings.MinColumnRows && one.Value * 2 > _rows).Select(one => one.Key)
+            .Except(settings.DropColumns)];
+
+    private void Note(string name, int rows)
+    {
+        if (_rowsWith.Count < MaxNames || _rowsWith.ContainsKey(name))
+        {
+            _rowsWith[name] = rows;
+        }
+    }
+
+    /// <summary>None if the value is not a JSON object.</summary>
+    private static HashSet<string> NamesOf(ReadOnlySpan<byte> value)
+    {
+        HashSet<string> names = [];
+        try
+        {
+            var json = new Utf8JsonReader(value);
+            if (value.TrimStart(" \t\r\n"u8).StartsWith("{"u8) && json.Read())
+            {
+                for (; json.Read() && json.TokenType == JsonTokenType.PropertyName; json.Skip())
+                {
+                    names.Add(json.GetString()!);
+                }
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            names.Clear();
+        }
+
+        return names;
+    }
+}
