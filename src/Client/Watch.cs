@@ -56,6 +56,9 @@ public sealed record WatchOptions
     /// </summary>
     internal bool IsOfTable { get; init; }
 
+    /// <summary>True for a watch that keeps no copy of the keys, and so need not wait for an unfinished load.</summary>
+    internal bool PassesLoads { get; init; }
+
     /// <summary>Throws <see cref="ArgumentException"/> if these options exceed a limit or contradict each other.</summary>
     /// <param name="parameter">Whose options they are.</param>
     internal void ThrowIfUnusable(string parameter)

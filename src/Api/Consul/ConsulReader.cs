@@ -144,6 +144,7 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
         var options = new WatchOptions
         {
             Prefixes = scope.Prefixes, From = new(client.Session!.Value.Cluster, keyspace.Id, after), WithLargeValues = false,
+            PassesLoads = true,
             Trouble = problem =>
             {
                 trouble = problem;

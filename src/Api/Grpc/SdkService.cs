@@ -139,7 +139,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
             {
                 MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name, WithAuthors = request.WithAuthors,
-                Start = request.Start.ToPayload(),
+                Start = request.Start.ToPayload(), PassesLoads = request.PassesLoads,
             }).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         if (answer.Staleness == Staleness.NotReady)

@@ -20,6 +20,11 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
             $"Look whether keyspace '{name}' exists, or create it again: that changes nothing if it exists with these settings.", isCreation: true, cancellation);
     }
 
+    /// <summary>Creates a keyspace whose tables wait for a load. It needs feature level 10.</summary>
+    public ValueTask<CommitResult> CreateForLoadAsync(
+        KeyspaceName name, KeyspaceSettings settings, LoadKind load, CancellationToken cancellation) => ChangeAsync(
+        name.Value, writer => CommandWriter.WriteCreateForLoad(writer, name, settings, load), "Run it again.", true, cancellation);
+
     /// <inheritdoc/>
     public ValueTask<CommitResult> UpdateAsync(string name, KeyspaceSettings settings, CancellationToken cancellation)
     {

@@ -40,15 +40,15 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         options.WithInitialState ? LoadAndFollowAsync(cancellation) : FollowAsync(options.From, options.From is not null, Revision.None, cancellation);
 
     /// <summary>
-    /// Invariant: each page is of one keyspace and history, at a revision from that of the first page to that of the last. A key that does not change between these
+    /// Invariant: each page is of one keyspace and history, at a revision from the start of the watch to that of the last. A key that does not change between these
     /// is right in its page; for any other key the last change decides. So the pages and then all changes up to the last page's revision are exactly that revision.
     /// </summary>
     private async IAsyncEnumerable<WatchEvent> LoadAndFollowAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        // This checks the rights to all prefixes, and that the node knows several, before any row is delivered.
+        // This checks the rights to all prefixes, and that the node knows several, before any row is delivered. The changes are
+        // followed from here, and not from the first page, because a load in batches may start in between.
         var first = await BeginAsync(cancellation).ConfigureAwait(false);
         var last = first;
-        var isFirst = true;
         for (var i = 0; i < _prefixes.Count; i++)
         {
             Payload next = default;
@@ -58,7 +58,6 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 WatchEvent page;
                 (page, last, next) = await ReadPageAsync(ahead ?? ScanAsync(_prefixes[i], next, last, cancellation), last, cancellation)
                     .ConfigureAwait(false);
-                (first, isFirst) = (isFirst ? last : first, false);
                 if (page is not WatchEvent.Loading loading)
                 {
                     yield return page with { Cursor = default };
@@ -399,6 +398,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         new(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait)
         {
             WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore(), Name = IsPinned ? null : name.Value,
+            PassesLoads = options is { PassesLoads: true } or { WithInitialState: false, From: null, IsOfTable: false },
         };
 
     public Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation) =>

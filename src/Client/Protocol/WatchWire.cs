@@ -11,7 +11,7 @@ internal static class WatchWire
         Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(),
         After = request.After?.ToWire(), MaxBytes = request.MaxBytes, MaxWaitMs = (long)request.MaxWait.TotalMilliseconds,
         MorePrefixes = request.MorePrefixes.ToBytes(), Name = request.Name ?? "", WithAuthors = request.WithAuthors,
-        Start = request.Start.ToBytes(),
+        Start = request.Start.ToBytes(), PassesLoads = request.PassesLoads,
     };
 
     public static ReadResponse ToWire(this WatchAnswer answer, uint status) => new()

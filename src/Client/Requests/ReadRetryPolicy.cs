@@ -75,6 +75,10 @@ internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceN
                 _hasResolvedAgain = true;
                 return new(ReadStep.ResolveAgain);
 
+            // With this code, the HTTP and gRPC ports refuse the watch, so that its reader learns the cause.
+            case ReadStatus.NotYet when answer is WatchAnswer { Staleness: Staleness.Loading, Problem: { } problem }:
+                return new(ReadStep.Fail, Failure: new(QuicksilverErrorCode.Unavailable, problem));
+
             case ReadStatus.NotYet when session is { IsOfApplication: true } && options.Position is null:
                 return new(ReadStep.Fail, Failure: ReadErrorMapper.BehindSession(context, answer.Problem));
 

@@ -60,7 +60,7 @@ internal sealed class WriteCommand(string keyspace, ByteWriter bytes, KeyspaceCl
     /// <summary>The keys were as written already. In a staged keyspace, tables may still lack them.</summary>
     public void OnUnchanged(LogPosition position)
     {
-        if (target is not null && !IsPart)
+        if (target is not null && !IsPart && !LoadMarks.Include(key.Span))
         {
             KeyspaceStaging.Imply(target, position, HasOneKey ? key.Memory : default);
         }

@@ -8,6 +8,9 @@ internal enum Staleness : byte
     NotReady = 1,
     Paused = 2,
     CutOff = 3,
+
+    /// <summary>Only with <see cref="ReadStatus.NotYet"/>, at the start of a watch: the load of its keys is unfinished.</summary>
+    Loading = 4,
 }
 
 internal static class StalenessExtensions

@@ -27,6 +27,9 @@ public sealed record WatchRequest(
 
     /// <summary>A <see cref="WatchAnswer.Rest"/>: the page of the next bulk transaction that begins at this key is wanted.</summary>
     [Id(8)] internal Payload Start { get; init; }
+
+    /// <summary>True if the watch gets the batches of an unfinished load, and neither waits for it nor ends at its mark.</summary>
+    [Id(9)] internal bool PassesLoads { get; init; }
 }
 
 /// <param name="Status">Ok also where nothing changed.</param>

@@ -84,10 +84,11 @@ internal static class ValueKeys
 
     /// <summary>
     /// The key that a mutation is about, for who judges rights: of a head or a part that which the value is for. A head says so in its value, a part in
-    /// its metadata, and apply compares them.
+    /// its metadata, and apply compares them. For the mark of a load, it is the marked prefix.
     /// </summary>
     public static ReadOnlySpan<byte> OwnerOf(in MutationView mutation) =>
-        mutation.Kind != MutationKind.Put || !Include(mutation.Key) ? mutation.Key
+        LoadMarks.Include(mutation.Key) ? LoadMarks.PrefixOf(mutation.Key)
+        : mutation.Kind != MutationKind.Put || !Include(mutation.Key) ? mutation.Key
         : mutation.Key.Length == HeadBytes ? mutation.Value
         : mutation.Metadata;
 

@@ -112,6 +112,13 @@ public static class CommandWriter
     public static void WriteCreateKeyspace(ByteWriter writer, OperationId operationId, KeyspaceName name, KeyspaceSettings settings) =>
         WriteKeyspaceChange(writer, CommandKind.CreateKeyspace, operationId, name, settings);
 
+    /// <summary>Creates a keyspace with one of the <see cref="LoadMarks"/> on all its keys.</summary>
+    internal static void WriteCreateForLoad(ByteWriter writer, KeyspaceName name, KeyspaceSettings settings, LoadKind load)
+    {
+        WriteCreateKeyspace(writer, default, name, settings);
+        writer.WriteByte((byte)load);
+    }
+
     public static void WriteUpdateKeyspace(ByteWriter writer, OperationId operationId, KeyspaceName name, KeyspaceSettings settings) =>
         WriteKeyspaceChange(writer, CommandKind.UpdateKeyspace, operationId, name, settings);
 

@@ -37,6 +37,23 @@ public readonly ref struct CommandView
     /// <summary>The whole command, if it is a transaction.</summary>
     internal ReadOnlySpan<byte> Bytes { get; private init; }
 
+    /// <summary>True if it puts or deletes one of the <see cref="LoadMarks"/>, or creates a keyspace with one.</summary>
+    internal bool HasLoadMark
+    {
+        get
+        {
+            if (Kind != CommandKind.CreateKeyspace)
+            {
+                return Kind == CommandKind.OnBehalf
+                    ? ReadOnBehalf(out _).HasLoadMark
+                    : (Options & CommandOptions.LargeValues) != 0 && LoadMarks.TryRead(_mutations, out _);
+            }
+
+            ReadKeyspaceChange(out _, out _, out var load);
+            return load is not null;
+        }
+    }
+
     internal bool IsBulkPart => (Options & CommandOptions.BulkPart) != 0;
 
     internal bool IsBulkCommit => (Options & CommandOptions.BulkCommit) != 0;
@@ -367,7 +384,10 @@ public readonly ref struct CommandView
             if (mutation.IsOfLargeValue)
             {
                 isLarge = true;
-                if (LargeValueProblem(mutation, ref referred) is { } wrong)
+                var wrong = LoadMarks.Include(mutation.Key)
+                    ? LoadMarks.ProblemOf(mutation, isAlone: count == 1 && ConditionCount == 0 && !IsBulkPart && !IsBulkCommit)
+                    : LargeValueProblem(mutation, ref referred);
+                if (wrong is not null)
                 {
                     return wrong;
                 }
@@ -419,11 +439,21 @@ public readonly ref struct CommandView
     private const string NoLargeValues = "The options of the transaction do not say rightly whether it has large values.";
 
     /// <summary>Body of a create or update keyspace command.</summary>
-    public void ReadKeyspaceChange(out KeyspaceName name, out KeyspaceSettings settings)
+    public void ReadKeyspaceChange(out KeyspaceName name, out KeyspaceSettings settings) =>
+        ReadKeyspaceChange(out name, out settings, out _);
+
+    /// <summary>The same, and the load that a new keyspace is marked for, or null.</summary>
+    internal void ReadKeyspaceChange(out KeyspaceName name, out KeyspaceSettings settings, out LoadKind? load)
     {
         var reader = new ByteReader(_body);
         name = ReadName(ref reader);
         settings = KeyspaceSettingsFormat.Read(ref reader);
+        load = Kind == CommandKind.CreateKeyspace && reader.Remaining > 0 ? (LoadKind)reader.ReadByte() : null;
+        if (load is { } kind && !Enum.IsDefined(kind))
+        {
+            throw reader.Malformed("the kind of load is unknown to this version");
+        }
+
         reader.ExpectEnd();
     }
 

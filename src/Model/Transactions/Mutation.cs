@@ -104,6 +104,10 @@ public readonly struct Mutation
     /// <summary>Deletes a hidden row of a large value or of an upload. Only by the hub itself.</summary>
     internal static Mutation DeletePart(Key key) => new(MutationKind.Delete, key, default, default, null);
 
+    /// <summary>Puts or deletes one of the <see cref="LoadMarks"/>.</summary>
+    internal static Mutation OfLoadMark(MutationKind kind, LoadKind load, ReadOnlySpan<byte> prefix) =>
+        new(kind, LoadMarks.KeyOf(load, prefix), default, default, null);
+
     /// <summary>True for a part of a large value, and for a reference to one.</summary>
     internal bool IsOfLargeValue => Kind == MutationKind.PutReference || ValueKeys.Include(Key.Span);
 

@@ -20,6 +20,9 @@ internal sealed record ChangePage(Payload Changes, Payload Authors, Payload Guar
 
     /// <summary>The revision of a bulk transaction that comes next and cannot be delivered; none if there is none.</summary>
     public Revision Refused { get; init; }
+
+    /// <summary>The key of the mark that starts a load at <see cref="To"/>; null if the page does not end with one.</summary>
+    public byte[]? LoadMark { get; init; }
 }
 
 /// <summary>Makes a page from the records of a keyspace, in their order.</summary>
@@ -34,13 +37,14 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
     private long _readBytes;
     private Key _rest;
     private Revision _refused;
+    private byte[]? _loadMark;
 
     /// <summary>Of the large values that the changes refer to.</summary>
     private long _elsewhereBytes;
 
     public ChangePage Page => new(new(_changes.WrittenMemory), new(_authors.WrittenMemory), new(_guards.WrittenMemory), _to)
     {
-        Rest = _rest, Refused = _refused,
+        Rest = _rest, Refused = _refused, LoadMark = _loadMark,
     };
 
     /// <summary>False if the page ends with this record.</summary>
@@ -49,6 +53,14 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
         if (record.IsBulk)
         {
             return AddBulk(record);
+        }
+
+        if (LoadMarks.TryRead(record.MutationBytes, out var mark) && mark.IsPut)
+        {
+            // The changes before it get an answer of their own, because the watch may end here.
+            _loadMark = _changes.Length == 0 ? mark.Key.ToArray() : null;
+            _to = new(record.Header.Revision.Value - (_loadMark is null ? 1 : 0));
+            return false;
         }
 
         if (ChangeBlock.TryPackBelow(view, record, query.Prefixes.All, withValues: true, _changes, ref _elsewhereBytes))
@@ -76,7 +88,7 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
             return false;
         }
 
-        var page = view.HasChangesOf(record) ? BulkPage.Read(view, record, query.Prefixes, query.Start.Span) : null;
+        var page = view.HasChangesOf(record) ? WatchedBulk.Read(view, record, query.Prefixes, query.Start.Span) : null;
         if (page is null || (!page.Rest.Span.IsEmpty && query.Start.Span.IsEmpty))
         {
             (_refused, _rest) = (revision, page?.First ?? default);

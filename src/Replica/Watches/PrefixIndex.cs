@@ -48,6 +48,13 @@ internal sealed class PrefixIndex
     /// <summary>Adds the watches that follow a key of the mutation. One with several prefixes can be added several times.</summary>
     public void Find(in MutationView mutation, List<WaitingWatch> found)
     {
+        if (mutation.IsPut && LoadMarks.Include(mutation.Key))
+        {
+            // No cursor may skip a mark.
+            found.AddRange(_byPrefix.Values.SelectMany(static watches => watches));
+            return;
+        }
+
         if (mutation.Kind == MutationKind.DeletePrefix)
         {
             foreach (var (prefix, watches) in _byPrefix)

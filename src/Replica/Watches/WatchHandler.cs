@@ -61,7 +61,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         if (request.After is not { } after)
         {
             return WithStaleness(await reads.AnswerAsync(
-                request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request), hub, Refuse,
+                request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request, prefixes), hub, Refuse,
                 cancellation).ConfigureAwait(false));
         }
 
@@ -183,7 +183,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     /// <summary>A change may wake thousands of watches, so their answers share a recent finding that the node is current.</summary>
     private WatchAnswer WithStaleness(WatchAnswer answer)
     {
-        if (answer.Changes.Length > 0 && time.GetElapsedTime(Volatile.Read(ref _currentAt)) < options.Pace)
+        if (answer.Staleness == Staleness.Loading
+            || (answer.Changes.Length > 0 && time.GetElapsedTime(Volatile.Read(ref _currentAt)) < options.Pace))
         {
             return answer;
         }
@@ -252,9 +253,18 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     }
 
     /// <summary>Where a new watch begins: behind everything that this View has.</summary>
-    private WatchAnswer Begin(View view, KeyspaceId keyspace, WatchRequest request) => Missing(view, keyspace) is { } missing
-        ? Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null)
-        : Answer(view, keyspace, request, default, view.Position);
+    private WatchAnswer Begin(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes)
+    {
+        if (Missing(view, keyspace) is { } missing)
+        {
+            return Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null);
+        }
+
+        // Clients of all versions report this status at once, and retry.
+        return !request.PassesLoads && UnfinishedLoads.Find(view, keyspace, prefixes) is { } unfinished
+            ? Refuse(ReadStatus.NotYet, node.Answer(view.Progress), unfinished) with { Staleness = Staleness.Loading }
+            : Answer(view, keyspace, request, default, view.Position);
+    }
 
     private WatchAnswer Read(
         View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after, Unchanged unchanged)
@@ -305,6 +315,12 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             {
                 Oldest = page.Refused.Next, Rest = new(page.Rest.Memory),
             };
+        }
+
+        if (page.LoadMark is { } mark && !request.PassesLoads && UnfinishedLoads.Find(view, keyspace, prefixes, mark) is not null)
+        {
+            var problem = $"A load in batches starts at revision {page.To}. Load the keys again.";
+            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), problem) with { Oldest = page.To.Next };
         }
 
         var answer = Answer(view, keyspace, request, page.Changes, position with { Revision = page.To });

@@ -339,6 +339,12 @@ public sealed class EntryApplier
             return ApplyBulk(command, keyspace, requestHash, principal, writer, now);
         }
 
+        if (_batch.FeatureLevel >= FeatureLevels.BulkTransactions && command.HasLoadMark)
+        {
+            return _rollouts.Judge(command, keyspace) ?? LoadMarkJudge.Judge(command, keyspace, _batch)
+                ?? Append(command.Keyspace, command.OperationId, requestHash, writer, command.MutationBytes, now);
+        }
+
         if (command.IsRolloutStep)
         {
             return ApplyRolloutStep(command, requestHash, now);
@@ -421,7 +427,12 @@ public sealed class EntryApplier
 
     private CommitOutcome ChangeKeyspace(in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
     {
-        command.ReadKeyspaceChange(out var name, out var settings);
+        command.ReadKeyspaceChange(out var name, out var settings, out var load);
+        if (load is not null && _batch.FeatureLevel < FeatureLevels.BulkTransactions)
+        {
+            return BulkCommit.NeedsLevel;
+        }
+
         var known = _batch.FindKeyspace(name);
         if (known is not null && known.Settings == settings)
         {
@@ -448,17 +459,19 @@ public sealed class EntryApplier
             return CommitOutcome.Invalid("All keyspace ids have been used.");
         }
 
-        return PutKeyspace(name, settings, command.OperationId, requestHash, principal, now);
+        return PutKeyspace(name, settings, command.OperationId, requestHash, principal, now, LoadMarkJudge.MayMark(name) ? load : null);
     }
 
     private CommitOutcome PutKeyspace(
-        KeyspaceName name, KeyspaceSettings settings, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
+        KeyspaceName name, KeyspaceSettings settings, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now,
+        LoadKind? load = null)
     {
         var known = _batch.FindKeyspace(name);
         var row = CatalogRow.Write(known?.Id ?? _batch.NextKeyspace, settings, known?.CreatedAt ?? _batch.Revision.Next);
         var mutations = new ByteWriter();
         mutations.WriteVarint(1);
-        MutationFormat.Write(mutations, MutationKind.Put, Encoding.ASCII.GetBytes(name.Value), default, row);
+        byte[] metadata = load is { } kind ? [(byte)kind] : [];
+        MutationFormat.Write(mutations, MutationKind.Put, Encoding.ASCII.GetBytes(name.Value), metadata, row);
         return Append(KeyspaceId.Catalog, operationId, requestHash, principal, mutations.WrittenSpan, now);
     }
 

@@ -16,7 +16,7 @@ internal static class FeatureGate
         CommitOutcome?[]? refused = null;
         for (var i = 0; level < FeatureLevels.BulkTransactions && i < commands.Count; i++)
         {
-            if (level > 0 && IsBulk(commands[i].Span))
+            if (level > 0 && NeedsBulkLevel(commands[i].Span))
             {
                 (refused ??= new CommitOutcome?[commands.Count])[i] = BulkCommit.NeedsLevel;
             }
@@ -33,11 +33,12 @@ internal static class FeatureGate
         return refused;
     }
 
-    private static bool IsBulk(ReadOnlySpan<byte> bytes)
+    private static bool NeedsBulkLevel(ReadOnlySpan<byte> bytes)
     {
         try
         {
-            return (CommandView.OptionsOf(bytes) & (CommandOptions.BulkPart | CommandOptions.BulkCommit)) != 0;
+            return (CommandView.OptionsOf(bytes) & (CommandOptions.BulkPart | CommandOptions.BulkCommit)) != 0
+                || CommandView.Parse(bytes).HasLoadMark;
         }
         catch (MalformedDataException)
         {

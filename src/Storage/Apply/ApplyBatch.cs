@@ -378,7 +378,7 @@ public sealed partial class ApplyBatch
 
         if (header.Keyspace == KeyspaceId.Catalog && mutation.Kind == MutationKind.Put)
         {
-            StageCatalogRow(mutation);
+            StageCatalogRow(header, mutation);
         }
 
         _overlay.Record(header.Keyspace, header.Revision, header.LogTime, mutation);
@@ -395,7 +395,7 @@ public sealed partial class ApplyBatch
     private void NoteDeleted(KeyspaceId keyspace, DeletedSpan span) =>
         _deleted[keyspace] = _deleted.TryGetValue(keyspace, out var known) ? known.Union(span) : span;
 
-    private void StageCatalogRow(in MutationView mutation)
+    private void StageCatalogRow(in RecordHeader header, in MutationView mutation)
     {
         var name = KeyspaceName.Parse(System.Text.Encoding.ASCII.GetString(mutation.Key));
         var (id, settings, createdAt) = CatalogRow.Read(mutation.Value);
@@ -419,6 +419,11 @@ public sealed partial class ApplyBatch
         if (isHeld)
         {
             _touched[id] = new(id, name, settings, createdAt, KeyspaceSequence.None, KeyspaceState.FirstChain(id));
+            if (mutation.Metadata is [var load])
+            {
+                // A record of its own could reach a replica later, whose tables would see the keyspace empty.
+                StageMutation(header with { Keyspace = id }, new(MutationKind.Put, LoadMarks.KeyOf((LoadKind)load, default).Span));
+            }
         }
 
         _progress = _progress with { NextKeyspace = new(id.Value + 1) };
