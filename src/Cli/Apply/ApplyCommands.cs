@@ -3,6 +3,7 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Import;
+using Quicksilver.Client;
 
 namespace Quicksilver.Cli.Apply;
 
@@ -61,7 +62,7 @@ internal static class ApplyCommands
         var overwriteDrift = Switch(verb, "--overwrite-drift", "Overwrite keys that were changed by hand");
         var allowEmpty = Switch(verb, "--allow-empty", "Accept input without keys, which deletes all keys of the owner");
         var prune = Switch(verb, "--prune", "Also delete the keys that other files of this owner have applied below the prefix");
-        var inParts = Switch(verb, "--in-parts", "Use several transactions if one is not enough: 1,000 keys or 4 MiB");
+        var inParts = Switch(verb, "--in-parts", $"Write in batches if the plan exceeds {BatchReasons.Limit}");
         return parsed =>
         {
             var asked = parsed.GetValue(format) is { } name ? Enum.Parse<ImportFormat>(name, ignoreCase: true) : (ImportFormat?)null;

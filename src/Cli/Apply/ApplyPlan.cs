@@ -47,4 +47,14 @@ internal sealed record ApplyPlan(string Id, WatchCursor At, InputClaim Claim, IR
     public IEnumerable<ApplyStep> Writes => Steps.Where(step => step.IsWrite);
 
     public int Count(ApplyAction action) => Steps.Count(step => step.Action == action);
+
+    /// <summary>Each key must still have the revision that was read. Deletes come last, so a renamed key is never missing.</summary>
+    public IEnumerable<ListChange> ToChanges(string note) => Writes.OrderBy(step => step.Value is null).Select(step => new ListChange(
+        step.Value is { } value ? Mutation.Put(step.Key, value, MarkOf(step, value).ToMetadata(note)) : Mutation.Delete(step.Key))
+    {
+        IfRevision = step.Revision, Outcome = step.Action == ApplyAction.Mark ? RowOutcome.Unchanged : RowOutcome.Changed,
+    });
+
+    private ApplyMark MarkOf(ApplyStep step, byte[] value) =>
+        new(Claim.Owner, ApplyMark.HashOf(value)) { Input = Claim.Input, IsRenamed = step.IsRenamed };
 }

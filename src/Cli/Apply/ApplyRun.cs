@@ -1,3 +1,4 @@
+using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Import;
@@ -54,31 +55,48 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var keyspace = run.Client.Keyspace(request.Keyspace);
         var plan = Plan(desired, stored);
         var printer = new PlanPrinter(run, plan, request.IsKeysOnly);
-        var writer = new PlanWriter(plan, request.Note);
+        var mark = new LoadMark(keyspace, Encoding.UTF8.GetBytes(request.Input.Into), LoadKind.Apply);
+        await using var list = new ListWriter(keyspace, SettingsOf(plan, stored.IsPrefixEmpty ? mark : null), run.Cancellation);
+        var compared = plan.At.Position.Revision;
         await printer.PrintStepsAsync();
         await CheckSegmentsAsync(desired, plan);
         await RecreatedKeys.WarnAsync(run, keyspace, plan);
-        if (await FindRejectionAsync(keyspace, plan, writer.Parts.Count) is { } rejection)
+        if ((await FindRejectionAsync(plan) ?? await AddAndCheckAsync(keyspace, plan, list)) is { } rejection)
         {
-            printer.PrintOutcome(rejection.Outcome, "rejected", writer.Revision);
+            printer.PrintOutcome(rejection.Outcome, "rejected", compared);
             Complain(rejection.Reasons, rejection.Advice);
             return rejection.ExitCode;
         }
 
-        if (request.IsApply && writer.Parts.Count > 0)
+        if (request.IsApply && list.Count > 0)
         {
-            return await CommitAsync(keyspace, writer, printer);
+            return await CommitAsync(list, mark, printer, compared);
         }
 
         if (request.IsApply)
         {
             run.StagedWrites.Add(request.Keyspace, []);
+            await mark.EndAsync(run.Cancellation);
         }
 
-        var (outcome, text) = writer.Parts.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
-        printer.PrintOutcome(outcome, $"{text} revision {writer.Revision}", writer.Revision);
+        WarnOfBatches(list);
+        var (outcome, text) = list.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
+        printer.PrintOutcome(outcome, $"{text} revision {compared}", compared);
         return request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
     }
+
+    /// <param name="firstLoad">Null if the prefix has keys.</param>
+    private ListSettings SettingsOf(ApplyPlan plan, LoadMark? firstLoad) => new()
+    {
+        // After a restore, the same revision can be another write.
+        Options = new() { OverrideGuard = request.OverridesGuard, IfHistory = plan.At.Position.History },
+        IfTooLarge = firstLoad is not null ? BatchReason.FirstLoad : request.AllowsParts ? BatchReason.InParts : BatchReason.None,
+        BatchRows = Limits.MaxConditions,
+        HasAllRights = run.HasAllRights,
+        BeforeBatches = firstLoad is null ? null : () => firstLoad.BeginAsync(run.Cancellation),
+        OnWritten = (changes, _) => run.StagedWrites.Add(
+            request.Keyspace, changes.Where(change => change.Outcome != RowOutcome.Unchanged).Select(change => change.Key)),
+    };
 
     private async Task CheckSegmentsAsync(DesiredKeys desired, ApplyPlan plan)
     {
@@ -179,7 +197,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return desired;
     }
 
-    private async Task<Rejection?> FindRejectionAsync(IKeyspace keyspace, ApplyPlan plan, int transactions)
+    private async Task<Rejection?> FindRejectionAsync(ApplyPlan plan)
     {
         List<string> ReasonsOf(ApplyAction action) =>
             [.. plan.Steps.Where(step => step.Action == action)
@@ -188,7 +206,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         if (await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation) is var (staged, _))
         {
             var next = RolloutNames.Next(staged);
-            if (request.Keyspace != next && transactions > 0)
+            if (request.Keyspace != next && plan.Writes.Any())
             {
                 return new(ExitCodes.Guarded, "refused", [$"keyspace '{staged}' is staged."], $"Use '{next}' instead.");
             }
@@ -208,7 +226,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         }
 
         // With nothing left to write any id will do: this is how a run ends that is repeated after an unknown outcome.
-        if (request.PlanId is { } id && transactions > 0 && !id.Equals(plan.Id, StringComparison.OrdinalIgnoreCase))
+        if (request.PlanId is { } id && plan.Writes.Any() && !id.Equals(plan.Id, StringComparison.OrdinalIgnoreCase))
         {
             return new(
                 ExitCodes.ConditionFailed, "planChanged", [$"the plan is now {plan.Id}, not {id}: files, keys or options have changed."],
@@ -220,39 +238,70 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return new(ExitCodes.Guarded, "refused", [excess], $"If the input is complete, repeat the command with {MaxDelete.Option} 100%.");
         }
 
-        if (await PlanGuards.CheckAsync(run, keyspace, plan, request.OverridesGuard) is [_, ..] violations)
+        return null;
+    }
+
+    private async Task<Rejection?> AddAndCheckAsync(IKeyspace keyspace, ApplyPlan plan, ListWriter list)
+    {
+        try
         {
-            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : "If you intend this change, add --override-guard.";
-            return new(ExitCodes.Guarded, "refused", violations, advice);
+            foreach (var change in plan.ToChanges(request.Note))
+            {
+                await list.AddAsync(change);
+            }
+        }
+        catch (QuicksilverException) when (list.IsTooLarge)
+        {
+            return new(ExitCodes.Usage, "tooLarge", [$"the plan exceeds {BatchReasons.Limit}, so it cannot change at one revision."],
+                "Add --in-parts if readers may see a mixture of the old and the new keys.");
         }
 
-        if (transactions > 1 && !request.AllowsParts)
+        if (await PlanGuards.CheckAsync(run, keyspace, plan, list, request.OverridesGuard) is [_, ..] violations)
         {
-            var limit = $"{Limits.MaxConditions} keys, {Limits.MaxTransactionBytes >> 20} MiB, "
-                + $"and {Limits.MaxLargeValueBytes >> 20} MiB of large values";
-            return new(ExitCodes.Usage, "tooLarge", [$"the plan needs {transactions} transactions; one takes {limit}."],
-                "Add --in-parts if readers may see the states between them.");
+            var advice = request.OverridesGuard ? DeletionSum.OverrideNeedsRight : "If you intend this change, add --override-guard.";
+            return new(ExitCodes.Guarded, "refused", violations, advice);
         }
 
         return null;
     }
 
-    private async Task<int> CommitAsync(IKeyspace keyspace, PlanWriter writer, PlanPrinter printer)
+    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, PlanPrinter printer, Revision compared)
     {
-        if (await writer.CommitAsync(run, keyspace, request.OverridesGuard) is not { } changed)
+        try
         {
-            var parts = writer.Parts.Count > 1 ? $", in {writer.Parts.Count} transactions" : "";
-            printer.PrintOutcome("committed", $"applied at revision {writer.Revision}{parts}", writer.Revision);
+            await list.WriteAsync();
+        }
+        catch (Exception e) when (list.Written > 0 && e is QuicksilverException or OperationCanceledException)
+        {
+            throw list.Interrupted(e, "command", $"Plan and apply again for the rest. {mark.Advice}".TrimEnd());
+        }
+        finally
+        {
+            await (list.Written + list.Unknown == 0 ? mark.CancelAsync() : Task.CompletedTask);
+        }
+
+        WarnOfBatches(list);
+        var revision = list.Revision > compared ? list.Revision : compared;
+        if (list.FailedKey is not { } changed)
+        {
+            await mark.EndAsync(run.Cancellation);
+            var parts = list.Transactions > 1 ? $", in {list.Transactions} transactions" : "";
+            printer.PrintOutcome("committed", $"applied at revision {revision}{parts}", revision);
             return ExitCodes.Ok;
         }
 
-        var end = writer.CommittedKeys > 0 ? "partly applied" : "rejected";
-        printer.PrintOutcome("conditionFailed", end, writer.Revision);
-        var done = writer.CommittedKeys > 0
-            ? $"Only {English.Count(writer.CommittedKeys, "key was", "keys were")} applied"
-            : "Nothing was changed";
-        await run.Errors.WriteLineAsync($"qs: '{changed}' was written while the command ran. {done}. Run it again.");
+        printer.PrintOutcome("conditionFailed", list.Written > 0 ? "partly applied" : "rejected", revision);
+        var done = list.Written > 0 ? $"Only {English.Count(list.Written, "key was", "keys were")} applied" : "Nothing was changed";
+        await run.Errors.WriteLineAsync($"qs: '{changed}' was written while the command ran. {done}. Run it again. {mark.Advice}".TrimEnd());
         return ExitCodes.ConditionFailed;
+    }
+
+    private void WarnOfBatches(ListWriter list)
+    {
+        if (list.Reason != BatchReason.None)
+        {
+            run.Warn($"the plan is written in batches, because {list.Reason.Explain()}. Reads can see the states between them.");
+        }
     }
 
     private void Complain(List<string> reasons, string advice)

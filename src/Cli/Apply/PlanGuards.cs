@@ -8,7 +8,7 @@ namespace Quicksilver.Cli.Apply;
 
 /// <summary>
 /// Checks a plan against its limit on deletions, and against the guards that the caller may learn. The hub decides on guards,
-/// but only for one transaction at a time, and only after the pull request is merged.
+/// but only after the pull request is merged.
 /// </summary>
 internal static class PlanGuards
 {
@@ -27,18 +27,22 @@ internal static class PlanGuards
     }
 
     /// <summary>One sentence for each violation.</summary>
-    public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan, bool overrides)
+    /// <param name="list">It has all changes of the plan.</param>
+    public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan, ListWriter list, bool overrides)
     {
         var violations = overrides ? [] : await CheckValuesAsync(run, keyspace, plan);
-        var deletes = plan.Count(ApplyAction.Delete);
-        var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
-        if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
+        try
         {
-            violations.Add($"the guard 'deletes' rejects the deletion of {English.Count(deletes, "key")}.");
+            await list.CheckAsync();
         }
-        else if (verdict == GuardVerdict.Uncounted)
+        catch (QuicksilverException e) when (e.Reasons.HasFlag(ErrorReasons.DeletesGuard))
         {
-            run.Warn("these credentials cannot count all keys, so only the hub checks the share of deleted keys, for each transaction.");
+            violations.Add($"the guard 'deletes' rejects the deletion of {English.Count(list.Deletions, "key")}.");
+        }
+
+        if (list.IsGuardUnchecked && !overrides)
+        {
+            run.Warn("these credentials cannot check the guard on deletes, so only the hub checks it.");
         }
 
         return violations;
@@ -46,7 +50,7 @@ internal static class PlanGuards
 
     private static async Task<List<string>> CheckValuesAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan)
     {
-        const string IfHidden = "only the hub checks them, for each transaction";
+        const string IfHidden = "only the hub checks them";
         if (!plan.Writes.Any() || GuardRule.OfStored((await StoredGuards.ReadAsync(run, keyspace.Name, IfHidden)).Span) is not { } rule)
         {
             return [];

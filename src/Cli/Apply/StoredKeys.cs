@@ -12,6 +12,9 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
 {
     private readonly Dictionary<Key, string> _largeHashes = [];
 
+    /// <summary>True if the prefix has no key of any owner.</summary>
+    public bool IsPrefixEmpty { get; private set; }
+
     /// <summary>Of a key of the owner that is not as in the files.</summary>
     public string HashOf(Key key) => Entries[key] is { IsLeftOut: false } entry ? ApplyMark.HashOf(entry.Value.Span) : _largeHashes[key];
 
@@ -22,12 +25,13 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
         var (keyspace, prefix) = (run.Client.Keyspace(request.Keyspace), Encoding.UTF8.GetBytes(request.Input.Into));
 
         // A read barrier for the session: a region that lags would hide drift, or report that there is nothing to do.
-        await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }, cancellation)
+        var hasKeys = await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }, cancellation)
             .AnyAsync(cancellation);
 
         bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == request.Owner;
         async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.Names(put.Key) == true;
         var stored = await WatchAsync(run, keyspace, prefix, IsWantedAsync, cancellation);
+        stored.IsPrefixEmpty = !hasKeys;
         var desired = await reading ?? throw new OperationCanceledException();
         foreach (var (key, entry) in stored.Entries)
         {
@@ -50,7 +54,7 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
         var entries = new Dictionary<Key, Entry>();
         try
         {
-            var options = new WatchOptions { Prefix = prefix, WithInitialState = true, WithLargeValues = false };
+            var options = new WatchOptions { Prefix = prefix, WithInitialState = true, WithLargeValues = false, PassesLoads = true };
             await foreach (var next in keyspace.WatchAsync(options, timeout.Token))
             {
                 timeout.CancelAfter(Timeout.InfiniteTimeSpan);

@@ -57,18 +57,14 @@ public sealed class ApplyPlannerTests
         Assert.Equal(1, Plan("a", Stored("a") with { Metadata = Bytes("qs-apply is not a mark") }).Count(ApplyAction.Drift));
     }
 
-    [Theory]
-    [InlineData(Limits.MaxConditions - 1, 1, 1)]
-    [InlineData(Limits.MaxConditions, 1, 2)]
-    [InlineData(4, Limits.MaxValueBytes, 2)]
-    [InlineData(5, Limits.MaxValueBytes + 1, 1)]
-    public void Writes_are_split_at_the_limits_of_a_transaction_and_deletes_come_last(int puts, int valueBytes, int transactions)
+    [Fact]
+    public void Each_write_has_the_revision_that_was_read_and_deletes_come_last()
     {
-        var value = new byte[valueBytes];
-        var desired = Enumerable.Range(0, puts).ToDictionary(i => Key.From($"k{i}"), _ => value);
-        var plan = ApplyPlanner.Plan(Desired(desired), new(default, new() { ["a"] = Stored("1") }), new("us", "0:files"), false);
-        var parts = new PlanWriter(plan, "").Parts;
-        Assert.Equal((transactions, puts + 1, ApplyAction.Delete), (parts.Count, parts.Sum(part => part.Count), parts[^1][^1].Action));
+        var stored = new StoredKeys(default, new() { ["a"] = Stored("1"), ["b"] = Stored("1", revision: 8) });
+        var plan = ApplyPlanner.Plan(Desired(new() { ["b"] = Bytes("2"), ["c"] = Bytes("2") }), stored, new("us", "0:files"), false);
+        Assert.Equal(
+            [("b", true, 8), ("c", true, 0), ("a", false, 7)],
+            plan.ToChanges("").Select(change => ($"{change.Key}", change.IsPut, (int)change.IfRevision!.Value.Value)));
     }
 
     [Fact]

@@ -244,17 +244,33 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
         await QsAsync(0, "apply", Files("a=2"));
     }
 
-    [Fact(Explicit = true)]
-    public async Task More_than_one_transaction_needs_in_parts()
+    [Fact]
+    public async Task Plan_of_more_than_an_ordinary_transaction_is_one_revision()
     {
-        // The first part is full by its keys, the second by its bytes.
         var file = _directory.Sub("keys.env");
-        var large = Enumerable.Range(0, 5).Select(i => $"z{i}={new string('v', Limits.MaxValueBytes - 1_000)}");
-        await File.WriteAllLinesAsync(file, Enumerable.Range(0, Limits.MaxConditions + 1).Select(i => $"k{i}=1").Concat(large), Stop);
         string[] args = [file, "--format", "env", "--keys-only"];
+        foreach (var first in new[] { 0, 5 })
+        {
+            await File.WriteAllLinesAsync(file, Enumerable.Range(first, Limits.MaxConditions + 1).Select(i => $"k{i}={first}"), Stop);
+            await QsAsync(0, "apply", args);
+            var rows = await Keyspace.ScanAsync(new() { Read = ReadOptions.Linearizable }, Stop).ToListAsync(Stop);
+            Assert.Equal((Limits.MaxConditions + 1, 1), (rows.Count, rows.DistinctBy(row => row.Entry.Revision).Count()));
+        }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task More_than_a_bulk_transaction_needs_in_parts_unless_it_is_a_first_load()
+    {
+        var file = _directory.Sub("keys.env");
+        string[] args = [file, "--format", "env", "--keys-only"];
+        Task WriteAsync(int value) =>
+            File.WriteAllLinesAsync(file, Enumerable.Range(0, Limits.MaxBulkMutations + 1).Select(i => $"k{i}={value}"), Stop);
+        await WriteAsync(1);
+        Assert.Contains("this first load exceeds", (await QsAsync(0, "apply", args)).Errors, StringComparison.Ordinal);
+
+        await WriteAsync(2);
         Assert.Contains("--in-parts", (await QsAsync(ExitCodes.Usage, "apply", args)).Errors, StringComparison.Ordinal);
-        Assert.Equal("", await KeysAsync());
-        Assert.EndsWith("in 3 transactions\n", (await QsAsync(0, "apply", [.. args, "--in-parts"])).Output, StringComparison.Ordinal);
+        Assert.EndsWith("in 251 transactions\n", (await QsAsync(0, "apply", [.. args, "--in-parts"])).Output, StringComparison.Ordinal);
         await QsAsync(0, "plan", [.. args, "--check"]);
     }
 
