@@ -136,10 +136,10 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
     {
         var keyspace = await node.KeyspaceAsync();
         var run = await ImportAsync(
-            keyspace, "A=${secret}\nB=\"x\ny\"\nA2=$secret\nOTHER=a#b", "--format", "env", "--into", "p/", "--prefix", "A");
-        Assert.Equal((ExitCodes.Ok, "p/A=${secret}|p/A2=$secret"), (run.Code, await KeysAsync(keyspace)));
+            keyspace, "A=a#secret\nB=\"x\ny\"\nA2=b#secret\nOTHER=a#b", "--format", "env", "--into", "p/", "--prefix", "A");
+        Assert.Equal((ExitCodes.Ok, "p/A=a#secret|p/A2=b#secret"), (run.Code, await KeysAsync(keyspace)));
         Assert.StartsWith(
-            "qs: warning: lines 1, 4: a $ is kept as text.", Assert.Single(run.Errors.Trim().Split('\n')), StringComparison.Ordinal);
+            "qs: warning: lines 1, 4: a # without a blank", Assert.Single(run.Errors.Trim().Split('\n')), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", run.Errors, StringComparison.Ordinal);
     }
 

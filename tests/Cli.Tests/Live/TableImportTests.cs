@@ -77,6 +77,8 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("a,1,\nkey,value,note\nz,3,", "csv", "line 1 looks like a row")]
     [InlineData("key\tvalue\na\t\"\nb\t2\nc\t\"\n", "csv", "line 2 is left out: a quoted cell has tabs")]
     [InlineData("key,to,status\na,1,301\nb,/cut", "csv --value-column to", "line 3 is left out: it has fewer cells")]
+    [InlineData("key;p\na;1.299\nb;4,50", "csv", "--decimal-comma p")]
+    [InlineData("key|value\na|\"Heroes\"\n(1 row)\n", "csv", "--quoting none")]
     [InlineData("Too Many Requests", "list", "looks like a message")]
     [InlineData("a\n<html>", "list", "line 2 is left out")]
     [InlineData("", "csv", "empty")]
@@ -113,16 +115,6 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
         Assert.Equal("t9/a= t99/a=", await KeysAsync());
     }
 
-    [Theory]
-    [InlineData("key\tvalue\na\tone\\ntwo\n")]
-    [InlineData(" key | value \n-----+-------\n a   | \"b\"\n")]
-    public async Task Output_of_a_database_that_is_not_CSV_gets_a_warning_if_a_cell_may_change(string text)
-    {
-        Write("rows", text);
-
-        Assert.Contains("export the table as CSV", (await QsAsync("import KS ~/rows --format csv")).Errors, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_dry_run_says_that_a_guard_would_refuse_it()
     {
@@ -139,7 +131,7 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [Theory]
     [InlineData("key,value\na,1\na,1", "csv", "line 3: it repeats")]
     [InlineData("key,value\na ,1", "csv", "line 2: its key starts or ends with a space")]
-    [InlineData("key,value,note\na,1,x", "csv", "not stored: 'note'")]
+    [InlineData(",key,value\n0,a,1", "csv", "have no name, and are not stored: 1")]
     [InlineData("a\nb,1", "list", "line 2: the whole line is one key")]
     public async Task A_possible_mistake_gets_a_warning(string text, string format, string message)
     {
