@@ -11,6 +11,10 @@ internal static class OutputFile
     /// <summary>Whether this is standard output by another name.</summary>
     public static bool IsStandardOutput(string path) => path == "-" || FileKind.IsStandardOutput(path);
 
+    /// <summary>The directory for temporary data of about the file's size: its own, because that of the system may be in memory.</summary>
+    public static string ScratchDirectoryOf(string path) =>
+        IsStandardOutput(path) || IsWrittenInto(path) ? Path.GetTempPath() : Path.GetDirectoryName(TargetOf(path)) ?? path;
+
     public static async Task WriteAsync(string path, Func<Stream, Task> write, CancellationToken cancellation)
     {
         if (Directory.Exists(path))
@@ -18,15 +22,13 @@ internal static class OutputFile
             throw new IOException($"'{path}' is a directory. Name a file in it.");
         }
 
-        if (FileKind.IsDescriptor(path) || FileKind.IsSpecial(path))
+        if (IsWrittenInto(path))
         {
             await WriteIntoAsync(path, write, cancellation);
             return;
         }
 
-        // From the whole path: the runtime finds the target of a relative one in the root directory. And it throws where there is no file yet.
-        var whole = new FileInfo(Path.GetFullPath(path));
-        var target = whole.LinkTarget is null ? whole.FullName : whole.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
+        var target = TargetOf(path);
 
         // A name of its own: another export into the same file may be under way, and each is whole.
         var partial = $"{target}.{Path.GetRandomFileName()}.partial";
@@ -51,6 +53,15 @@ internal static class OutputFile
             ServiceUser.Use(path, () => File.Delete(partial));
             throw;
         }
+    }
+
+    private static bool IsWrittenInto(string path) => FileKind.IsDescriptor(path) || FileKind.IsSpecial(path);
+
+    private static string TargetOf(string path)
+    {
+        // From the whole path: the runtime finds the target of a relative one in the root directory. And it throws where there is no file yet.
+        var whole = new FileInfo(Path.GetFullPath(path));
+        return whole.LinkTarget is null ? whole.FullName : whole.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
     }
 
     private static async Task WriteIntoAsync(string path, Func<Stream, Task> write, CancellationToken cancellation)

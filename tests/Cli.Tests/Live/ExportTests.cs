@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using System.Text.RegularExpressions;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -20,7 +21,8 @@ public sealed class ExportTests(LiveNode node) : IDisposable
         var keyspace = await node.KeyspaceAsync();
         await node.QsAsync("put", keyspace, "a", "1");
         var run = await node.QsAsync("export", keyspace, path);
-        Assert.Equal((ExitCodes.Ok, $"Exported 1 key to {path}\n", ""), (run.Code, run.Output, run.Errors));
+        Assert.Equal((ExitCodes.Ok, ""), (run.Code, run.Errors));
+        Assert.Matches($"^Exported 1 key at revision [0-9]+ to {Regex.Escape(path)}\n$", run.Output);
     }
 
     [Fact]
@@ -60,8 +62,10 @@ public sealed class ExportTests(LiveNode node) : IDisposable
         Assert.Single(Directory.GetFileSystemEntries(_directory.Path));
     }
 
-    [Fact]
-    public async Task An_export_that_ends_early_says_so_behind_its_last_row()
+    [Theory]
+    [InlineData("ndjson", "{\"error\":\"this export is not complete\"}")]
+    [InlineData("csv", "\"this export is not complete\r")]
+    public async Task An_export_that_ends_early_says_so_behind_its_last_row(string format, string lastLine)
     {
         var keyspace = await node.KeyspaceAsync();
         var rows = string.Concat(Enumerable.Range(0, 4_000).Select(i => $"{{\"key\":\"k{i:d4}\",\"value\":\"{new string('v', 300)}\"}}\n"));
@@ -69,14 +73,15 @@ public sealed class ExportTests(LiveNode node) : IDisposable
         await node.QsAsync(file, "import", keyspace, "-");
         using var interrupt = new CancellationTokenSource();
         using var output = new Listener(_ => interrupt.Cancel());
-        var (code, _) = await node.QsAsync(new Surroundings(output, TextWriter.Null) { Interrupted = interrupt.Token }, "export", keyspace);
+        var around = new Surroundings(output, TextWriter.Null) { Interrupted = interrupt.Token };
+        var (code, _) = await node.QsAsync(around, "export", keyspace, "--format", format);
         Assert.Equal(ExitCodes.Error, code);
         var written = Encoding.UTF8.GetString(output.ToArray()).Split('\n');
         Assert.InRange(written.Length, 3, 4_000);
-        Assert.Equal(["{\"error\":\"this export is not complete\"}", ""], written[^2..]);
+        Assert.Equal([lastLine, ""], written[^2..]);
 
         using var again = new MemoryStream(output.ToArray());
-        Assert.Equal(ExitCodes.Error, (await node.QsAsync(again, "import", keyspace, "-")).Code);
+        Assert.Equal(ExitCodes.Error, (await node.QsAsync(again, "import", keyspace, "-", "--format", format)).Code);
     }
 
     [Fact]
