@@ -78,7 +78,7 @@ public interface IKeyspace
     /// <summary>
     /// Changes several keys at one revision if all conditions hold, else none. Retries with the same operation ID until the outcome is certain or
     /// the deadline passes; then a <see cref="QuicksilverException"/> says whether the write may have happened. Cancelling a write that was sent
-    /// only stops the waiting.
+    /// only stops the waiting. A large transaction, of up to 250,000 mutations and 100 MiB, is uploaded in parts first.
     /// </summary>
     ValueTask<CommitResult> CommitAsync(
         IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> mutations, WriteOptions? options = null, CancellationToken cancellation = default);

@@ -219,7 +219,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         var cursor = (await eu.Keyspace("rules").WatchAsync(cancellation: Stop).FirstAsync(Stop)).Cursor;
         Assert.IsType<WatchEvent.Progress>(await us.Keyspace("rules").WatchAsync(new() { From = cursor }, Stop).FirstAsync(Stop));
 
-        // Large rows, so that few exceed a transaction. They are written during a hold, or a part would start.
+        // Large rows, so that few exceed an ordinary transaction. They are written during a hold, or a part would start.
         await RefusedAsync(ExitCodes.ConditionFailed, "has passed all rings", "rollout", "abort", "rules");
         await QsAsync("put", "rules.next", "a", "2");
         await QsAsync("rollout", "abort", "rules");
@@ -228,8 +228,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             await eu.Keyspace("rules.next").PutAsync($"big{i}", new byte[1 << 20], cancellation: Stop);
         }
 
-        await QsAsync("rollout", "resume", "rules");
-        await RefusedAsync(ExitCodes.ConditionFailed, "--in-parts", "rollout", "wait", "rules");
+        await RefusedAsync(ExitCodes.ConditionFailed, "held", "rollout", "wait", "rules");
         await RefusedAsync(ExitCodes.ConditionFailed, "not rolled out", "rollout", "off", "rules");
         await QsAsync("rollout", "set", "rules", "--ring", "eu", "--timed", "--bake", "0", "--quiet", "0");
         await QsAsync("rollout", "next", "rules", "--in-parts");

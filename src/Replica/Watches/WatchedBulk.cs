@@ -5,11 +5,11 @@ using Quicksilver.Storage;
 namespace Quicksilver.Grains;
 
 /// <summary>The changes of a bulk transaction that a watch follows, as many as an ordinary transaction can have.</summary>
-internal sealed class BulkPage
+internal sealed class WatchedBulk
 {
     private readonly ByteWriter _changes = new();
 
-    private BulkPage()
+    private WatchedBulk()
     {
     }
 
@@ -28,9 +28,9 @@ internal sealed class BulkPage
     public long ReadBytes { get; private set; }
 
     /// <param name="start">The first key that is wanted; empty for all.</param>
-    public static BulkPage Read(View view, in RecordView record, WatchPrefixes prefixes, ReadOnlySpan<byte> start)
+    public static WatchedBulk Read(View view, in RecordView record, WatchPrefixes prefixes, ReadOnlySpan<byte> start)
     {
-        var (page, manifest) = (new BulkPage(), BulkManifest.Read(record.Manifest));
+        var (page, manifest) = (new WatchedBulk(), BulkManifest.Read(record.Manifest));
         using var changes = new MutationCursor(view, record);
         foreach (var prefix in prefixes.All)
         {
