@@ -55,8 +55,8 @@ public sealed class DefaultDeleteLimitTests(LiveNode node) : IDisposable
     [InlineData(40, 30, true)]
     [InlineData(10, 300, true)]
     [InlineData(70, 30, false)]
-    [InlineData(10, 400, false)]
-    public async Task Keys_that_a_refused_import_has_written_in_batches_do_not_let_its_retry_pass(int kept, int added, bool isRefused)
+    [InlineData(10, 400, true)]
+    public async Task A_refused_import_in_batches_writes_nothing_so_its_retry_is_refused_too(int kept, int added, bool isRefused)
     {
         var keyspace = await node.KeyspaceAsync();
         Assert.Null(await ReplaceAsync("import", keyspace, Keys("old", 100)));
@@ -68,7 +68,7 @@ public sealed class DefaultDeleteLimitTests(LiveNode node) : IDisposable
             Assert.Equal(isRefused ? ExitCodes.Guarded : ExitCodes.Ok, run.Code);
         }
 
-        Assert.Equal(isRefused ? 100 : kept, await CountAsync(keyspace, "list/old"));
+        Assert.Equal(isRefused ? 100 : kept + added, await CountAsync(keyspace, "list/"));
     }
 
     [Theory]

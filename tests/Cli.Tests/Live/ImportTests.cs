@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Client;
 using Quicksilver.Testing;
 using static Quicksilver.Cli.Wording.English;
 
@@ -25,6 +26,10 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         return await node.QsAsync(["import", keyspace, _directory.Sub("rows"), "--delete-missing", .. options]);
     }
 
+    /// <summary>An export refuses a first load that has not finished.</summary>
+    private ValueTask<int> CountAsync(string keyspace) =>
+        node.Client.Keyspace(keyspace).ScanKeysAsync(new() { Read = ReadOptions.Linearizable }, Stop).CountAsync(Stop);
+
     private static string Row(string key, string value) => $"{{\"key\":\"{key}\",\"value\":\"{value}\"}}\n";
 
     [Fact]
@@ -39,21 +44,22 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.Equal("", await node.RowsAsync(keyspace));
 
         var read = await ImportAsync(keyspace, rows, "--format", "json");
-        Assert.Equal((ExitCodes.Ok, "Imported 3,000 records (3,000 new, 0 changed).\n"), (read.Code, read.Output));
+        Assert.Equal((ExitCodes.Ok, "Imported 3,000 records (3,000 new, 0 changed), in several transactions, because the input is a pipe.\n"),
+            (read.Code, read.Output));
     }
 
     [Fact]
     public async Task Equal_complaints_are_said_a_few_times_and_counted()
     {
         var keyspace = await node.KeyspaceAsync();
-        var run = await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)) + Row("good", "1"));
-        Assert.Equal(ExitCodes.Error, run.Code);
+        var run = await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)) + Row("good", "1"), "--skip-bad-rows");
+        Assert.Equal(ExitCodes.Ok, run.Code);
         var lines = run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.InRange(lines.Length, 2, 8);
         Assert.StartsWith("qs: line 1 is left out: ", lines[0], StringComparison.Ordinal);
-        Assert.Matches("^qs: Skipped [0-9,]+ more lines", lines[^1]);
+        Assert.Matches("^qs: [0-9,]+ more lines", lines[^1]);
         Assert.Equal("Imported 1 record (1 new, 0 changed). Skipped 5,001 lines that cannot be imported.\n", run.Output);
-        Assert.Equal(5_002, (await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)), "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+        Assert.Equal(5_002, (await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)), "--json", "--skip-bad-rows")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
     [Fact]
@@ -99,7 +105,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.Equal(ExitCodes.Error, (await ReplaceAsync(keyspace, Row("shop/1", "a") + "{\"key\":\"shop/2\",", [.. options, "--yes"])).Code);
         var empty = await ReplaceAsync(keyspace, Row("blog/1", "x"), [.. options, "--yes"]);
         Assert.Equal(ExitCodes.Error, empty.Code);
-        Assert.Contains("no key is deleted, because the file has no records", empty.Errors, StringComparison.Ordinal);
+        Assert.Contains("has no records", empty.Errors, StringComparison.Ordinal);
         Assert.Equal(before, await node.RowsAsync(keyspace));
 
         var done = await ReplaceAsync(keyspace, file, [.. options, "--yes"]);
@@ -156,28 +162,15 @@ public sealed class ImportTests(LiveNode node) : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_is_written_while_it_is_read_deletes_no_key()
+    public async Task A_file_that_is_written_while_it_is_read_changes_nothing()
     {
         var keyspace = await node.KeyspaceAsync();
-        await ImportAsync(keyspace, Row("a", "1") + Row("b", "2"));
         var file = _directory.Sub("rows");
-        await File.WriteAllTextAsync(file, Row("c", "3"), Stop);
+        await File.WriteAllTextAsync(file, Row("c", "3") + "bad\n", Stop);
         using var output = new Listener(_ => File.AppendAllText(file, Row("b", "2")));
-        var (_, errors) = await node.QsAsync(new Surroundings(output, TextWriter.Null), "import", keyspace, file, "--delete-missing");
-        Assert.Equal("put\tc\n", Text(output));
-        Assert.Contains("no key is deleted, because the file was changed while it was read", errors, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_key_whose_record_has_expired_is_not_missing()
-    {
-        var keyspace = await node.KeyspaceAsync();
-        await ImportAsync(keyspace, Row("a", "1") + Row("b", "2") + Row("c", "3"));
-        var run = await ReplaceAsync(keyspace, Row("a", "1") + "{\"key\":\"b\",\"value\":\"2\",\"expires\":\"2020-01-01T00:00:00Z\"}\n", "--yes");
-        Assert.Equal(
-            (ExitCodes.Ok, "Deleted 1 key, in one transaction. 1 record was already up to date. Skipped 1 expired record.\n"),
-            (run.Code, run.Output));
-        Assert.Equal(Row("a", "1") + Row("b", "2"), await node.RowsAsync(keyspace));
+        var (_, errors) = await node.QsAsync(new Surroundings(output, TextWriter.Null), "import", keyspace, file, "--skip-bad-rows", "--json");
+        Assert.Contains("was changed while it was read", errors, StringComparison.Ordinal);
+        Assert.Equal("", await node.RowsAsync(keyspace));
     }
 
     [Fact]
@@ -199,7 +192,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var rows = Enumerable.Range(0, 12_000).Select(i => (Key: $"k{(random.Next(400) == 0 ? random.Next(i + 1) : i):d5}", Value: $"{i}")).ToList();
         var run = await ImportAsync(keyspace, string.Concat(rows.Select(row => Row(row.Key, row.Value))) + Row("z", "end"), "--batch", "200");
         Assert.Equal(ExitCodes.Ok, run.Code);
-        Assert.Matches(@"^Imported 12,001 records( \(.*\))?\.\n$", run.Output);
+        Assert.Matches(@"^Imported 12,001 records .*, because the input is a pipe\.\n$", run.Output);
         var last = rows.GroupBy(row => row.Key).OrderBy(key => key.Key, StringComparer.Ordinal).Select(key => Row(key.Key, key.Last().Value));
         Assert.Equal(string.Concat(last) + Row("z", "end"), await node.RowsAsync(keyspace));
         var revisions = (await node.QsAsync("scan", keyspace, "--json", "--limit", "20000")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -208,15 +201,16 @@ public sealed class ImportTests(LiveNode node) : IDisposable
     }
 
     [Fact]
-    public async Task An_import_that_a_guard_stops_counts_what_was_written_and_is_resumed_at_the_line_that_it_names()
+    public async Task A_pipe_that_a_guard_stops_counts_what_was_written_and_is_resumed_at_the_line_that_it_names()
     {
         var keyspace = await node.KeyspaceAsync();
         var file = _directory.Sub("rows");
         var rows = string.Concat(Enumerable.Range(1, 8_000).Select(i => Row($"k{i:d4}", i == 5_100 ? "" : "v")));
         await File.WriteAllTextAsync(file, rows, Stop);
         Assert.Equal(ExitCodes.Ok, (await node.QsAsync("guard", "set", keyspace, "--not-empty", "--yes")).Code);
-        var stopped = await node.QsAsync("import", keyspace, file, "--batch", "250");
-        var written = (await node.RowsAsync(keyspace)).Count(letter => letter == '\n');
+        var stopped = await ImportAsync(keyspace, rows, "--batch", "250");
+        var written = await CountAsync(keyspace);
+        Assert.Contains("wait until you repeat the load", stopped.Errors, StringComparison.Ordinal);
         Assert.Equal($"The import did not finish. It imported {Count(written, "record")} ({Count(written, "new", "new")}, 0 changed).\n", stopped.Output);
         Assert.Contains("processed everything before line 5001. To resume it, add --from 5001", stopped.Errors, StringComparison.Ordinal);
 
@@ -238,7 +232,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         using var interrupt = new CancellationTokenSource();
         using var output = new Listener(_ => interrupt.Cancel());
         using var file = new MemoryStream(Encoding.UTF8.GetBytes("bad\n" + string.Concat(Enumerable.Range(0, 1_500).Select(i => Row($"k{i}", "v")))));
-        var (code, _) = await node.QsAsync(new Surroundings(output, TextWriter.Null) { Input = () => file, Interrupted = interrupt.Token }, "import", keyspace, "-", "--json");
+        var (code, _) = await node.QsAsync(new Surroundings(output, TextWriter.Null) { Input = () => file, Interrupted = interrupt.Token }, "import", keyspace, "-", "--json", "--skip-bad-rows");
         Assert.Equal(ExitCodes.Error, code);
         Assert.Equal("", await node.RowsAsync(keyspace));
     }
@@ -252,7 +246,7 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         using var output = new MemoryStream();
         var import = node.QsAsync(new Surroundings(output, TextWriter.Null) { Input = () => pipe.Reader.AsStream(), Interrupted = interrupt.Token }, "import", keyspace, "-");
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(Row("a", "1") + Row("b", "2") + "{\"key\":\"half\","), Stop);
-        await Eventually.TrueAsync(async () => await node.RowsAsync(keyspace) == Row("a", "1") + Row("b", "2"), "the rows that came", Stop);
+        await Eventually.TrueAsync(async () => await CountAsync(keyspace) == 2, "the rows that came", Stop);
         Assert.False(import.IsCompleted);
         await interrupt.CancelAsync();
         var (code, errors) = await import;

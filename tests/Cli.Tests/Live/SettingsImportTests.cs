@@ -150,7 +150,7 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
         var run = await ImportAsync(keyspace, """
             [ { "key": "a", "value": "1", "expiration": 1000, "expiration_ttl": 7200, "metadata": { "by": "me" }, "id": 7 },
               { "key": "b", "value": "1", "expirationTtl": 60 }, { "key": "c", "value": "1", "expiration": 1893456000000 } ]
-            """, "--format", "workers");
+            """, "--format", "workers", "--skip-bad-rows");
         Assert.Contains("unknown field 'expirationTtl'", run.Errors, StringComparison.Ordinal);
         Assert.Contains("'expiration' is not a positive number of seconds", run.Errors, StringComparison.Ordinal);
         using var row = JsonDocument.Parse(await node.RowsAsync(keyspace));

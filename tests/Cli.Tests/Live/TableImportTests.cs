@@ -59,34 +59,34 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Theory]
-    [InlineData("key,value\na,\"1\n1\"\n\na,2", "csv", "line 5 is left out: its key 'a' has another value on line 2")]
-    [InlineData("key,value\na,1,2", "csv", "line 2 is left out: it has more cells")]
-    [InlineData("key,value\na,1\nb", "csv", "line 3 is left out: it has fewer cells")]
-    [InlineData("key,value\n,1", "csv", "line 2 is left out: its key is empty")]
-    [InlineData("key,value\na,\"1\nb,2\n", "csv", "line 2 is left out: a cell starts with a quote")]
-    [InlineData("key,value\na,\"1\"\"", "csv", "line 2 is left out: a cell starts with a quote")]
+    [InlineData("key,value\na,\"1\n1\"\n\na,2", "csv", "line 5 cannot be imported: its key 'a' has another value on line 2")]
+    [InlineData("key,value\na,1,2", "csv", "line 2 cannot be imported: it has more cells")]
+    [InlineData("key,value\na,1\nb", "csv", "line 3 cannot be imported: it has fewer cells")]
+    [InlineData("key,value\n,1", "csv", "line 2 cannot be imported: its key is empty")]
+    [InlineData("key,value\na,\"1\nb,2\n", "csv", "line 2 cannot be imported: a cell starts with a quote")]
+    [InlineData("key,value\na,\"1\"\"", "csv", "line 2 cannot be imported: a cell starts with a quote")]
     [InlineData("key,value\na,1\nb,ü", "csv", "Line 3 is not valid UTF-8")]
-    [InlineData("key,n\na,\"1,5\"", "csv --json-column n", "line 2 is left out: its column 'n' is not JSON")]
+    [InlineData("key,n\na,\"1,5\"", "csv --json-column n", "line 2 cannot be imported: its column 'n' is not JSON")]
     [InlineData("a,1\nkey,value\nz,2", "csv", "line 1 looks like a row")]
     [InlineData("from;to\n/a;/b", "csv", "Line 1 has 'from', 'to'")]
     [InlineData("key,n,N\na,1,2", "csv", "more than once")]
     [InlineData("key,value\n", "csv", "no records")]
     [InlineData("a;1,5\nb;2,5", "csv --columns key,value", "--separator")]
-    [InlineData("key,value\na,1\n\"#1 seller,x\nb,2\n", "csv", "line 3 is left out")]
-    [InlineData("key,value\na,1\n\"", "csv", "line 3 is left out")]
+    [InlineData("key,value\na,1\n\"#1 seller,x\nb,2\n", "csv", "line 3 cannot be imported")]
+    [InlineData("key,value\na,1\n\"", "csv", "line 3 cannot be imported")]
     [InlineData("a,1,\nkey,value,note\nz,3,", "csv", "line 1 looks like a row")]
-    [InlineData("key\tvalue\na\t\"\nb\t2\nc\t\"\n", "csv", "line 2 is left out: a quoted cell has tabs")]
-    [InlineData("key,to,status\na,1,301\nb,/cut", "csv --value-column to", "line 3 is left out: it has fewer cells")]
+    [InlineData("key\tvalue\na\t\"\nb\t2\nc\t\"\n", "csv", "line 2 cannot be imported: a quoted cell has tabs")]
+    [InlineData("key,to,status\na,1,301\nb,/cut", "csv --value-column to", "line 3 cannot be imported: it has fewer cells")]
     [InlineData("key;p\na;1.299\nb;4,50", "csv", "--decimal-comma p")]
     [InlineData("key|value\na|\"Heroes\"\n(1 row)\n", "csv", "--quoting none")]
     [InlineData("Too Many Requests", "list", "looks like a message")]
-    [InlineData("a\n<html>", "list", "line 2 is left out")]
+    [InlineData("a\n<html>", "list", "line 2 cannot be imported")]
     [InlineData("", "csv", "empty")]
     [InlineData("# nothing\n", "list", "no records")]
     [InlineData("<!DOCTYPE html>\n<html>", "list", "line 1 starts as HTML")]
-    [InlineData("a\n0.0.0.0 b", "list", "line 2 is left out: it has an address")]
-    [InlineData("ip\n--\na", "list", "line 2 is left out: it underlines a header")]
-    [InlineData("id,to\n--,--\na,1", "csv --columns key,value", "line 2 is left out: it underlines a header")]
+    [InlineData("a\n0.0.0.0 b", "list", "line 2 cannot be imported: it has an address")]
+    [InlineData("ip\n--\na", "list", "line 2 cannot be imported: it underlines a header")]
+    [InlineData("id,to\n--,--\na,1", "csv --columns key,value", "line 2 cannot be imported: it underlines a header")]
     [InlineData("key,value\n---,-----\n\n(0 rows affected)\n", "csv", "no records")]
     public async Task A_doubtful_file_is_explained_and_deletes_nothing(string text, string format, string message)
     {
@@ -113,19 +113,6 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
 
         await QsAsync($"import KS ~/rows --delete-missing --yes {options}", code);
         Assert.Equal("t9/a= t99/a=", await KeysAsync());
-    }
-
-    [Fact]
-    public async Task A_dry_run_says_that_a_guard_would_refuse_it()
-    {
-        Write("rows", "a\nb\nc\nd");
-        await QsAsync("import KS ~/rows --format list");
-        await QsAsync("guard set KS --deletes 2 --yes");
-        Write("rows", "a");
-
-        var run = await QsAsync("import KS ~/rows --format list --delete-missing --dry-run");
-        Assert.Contains("refuses to delete so many", run.Errors, StringComparison.Ordinal);
-        Assert.Equal("deleted\tb\ndeleted\tc\ndeleted\td\n", run.Output);
     }
 
     [Theory]
@@ -169,24 +156,5 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
         Write("rows.csv", "key,value\n007,1");
         await QsAsync("import KS.next ~/rows.csv --delete-missing --yes");
         Assert.Equal("007=1", await KeysAsync(".next"));
-    }
-
-    [Fact]
-    public async Task A_guard_on_deletes_lets_the_puts_through_and_does_not_count_them_towards_its_share()
-    {
-        Write("rows", "a\nb\nc\nd");
-        await QsAsync("import KS ~/rows --format list");
-        await QsAsync("guard set KS --deletes 30% --yes");
-        Write("rows", "a\nb\ne");
-        await QsAsync("import KS ~/rows --format list --delete-missing --yes", ExitCodes.Guarded);
-        Assert.Equal("a= b= c= d= e=", await KeysAsync());
-
-        Write("rows", "a\nb\ne\nf\ng");
-        await QsAsync("import KS ~/rows --format list --delete-missing --yes", ExitCodes.Guarded);
-        Assert.Equal("a= b= c= d= e= f= g=", await KeysAsync());
-
-        // For the next run they are stored keys.
-        await QsAsync("import KS ~/rows --format list --delete-missing --yes");
-        Assert.Equal("a= b= e= f= g=", await KeysAsync());
     }
 }

@@ -89,15 +89,16 @@ public sealed class WordingTests(LiveNode node) : KeyspaceStory(node)
         await ExpectOutputAsync($"{Replace} --yes", 0, "Imported 1 record (0 new, 1 changed) and deleted 1 key, in one transaction.");
         Write("t.csv", "key,value\na,3\n,1\n,2\n,3\n,4\n");
         await ExpectOutputAsync(
-            "import KS ~/t.csv", 1, "Nothing was changed. 1 record was already up to date. Skipped 4 lines that cannot be imported.");
+            "import KS ~/t.csv --skip-bad-rows", 0,
+            "Nothing was changed. 1 record was already up to date. Skipped 4 lines that cannot be imported.");
         await ExpectErrorsAsync(
-            "import KS ~/t.csv", 1, "qs: Skipped 1 more line. To list every skipped line with its reason, add --json.");
+            "import KS ~/t.csv --skip-bad-rows", 0, "qs: 1 more line cannot be imported. To list each with its reason, add --json.");
         Write("t.csv", "key,value\nc,1\n");
         await ExpectErrorsAsync(
-            $"{Replace} --max-delete 0", 2,
-            "qs: This would import 1 record (1 new, 0 changed). The deletion of 1 key would be rejected.\nqs: Nothing was changed.");
-        await ExpectOutputAsync(
-            $"{Replace} --yes --max-delete 0", 7, "The import did not finish. It imported 1 record (1 new, 0 changed).");
+            $"{Replace} --max-delete 0", 7,
+            "qs: This would import 1 record (1 new, 0 changed) and delete 1 key, but it is refused.\nqs: The file lacks 1 of 1 keys, "
+            + "which is more than --max-delete of 0 permits. Nothing was changed. If the file is complete, raise that limit.");
+        await ExpectOutputAsync($"{Replace} --yes --max-delete 0", 7, "The import did not finish.");
 
         Task PreviewAsync(string option, int code, string expected) => ExpectErrorsAsync(
             Replace + option, code,

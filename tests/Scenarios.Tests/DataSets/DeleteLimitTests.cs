@@ -27,13 +27,13 @@ public sealed class DeleteLimitTests(DeleteLimitTests.Callers callers) : IClassF
         _rounds.RunAsync(new ReplacementRound("prefix", "10%", Stored: 100, Missing: 99) { Beside = 2_000, MaxPercent = 10, UsesQs = usesQs });
 
     [Fact]
-    public Task Deletions_of_several_transactions_are_counted_together() => _rounds.RunAsync(
+    public Task Deletions_of_several_parts_are_counted_together() => _rounds.RunAsync(
         new("token", "10500", Stored: 11_000, Missing: 10_501) { UsesQs = false },
         new("prefix", "80%", Stored: 11_000, Missing: 10_401) { Beside = 2_000 },
         new("prefix", "80%", Stored: 11_000, Missing: 10_400) { Beside = 2_000 });
 
     [Fact]
-    public Task Keys_that_earlier_batches_have_added_do_not_raise_the_share() =>
+    public Task Keys_that_the_list_adds_do_not_raise_the_share() =>
         _rounds.RunAsync(new ReplacementRound("admin", "10%", Stored: 100, Missing: 90) { Added = 10_500, UsesQs = false });
 
     [Theory]
@@ -49,15 +49,15 @@ public sealed class DeleteLimitTests(DeleteLimitTests.Callers callers) : IClassF
     }
 
     [Fact]
-    public async Task Deletions_that_the_rights_cover_only_in_part_are_not_split()
+    public async Task Deletions_that_the_rights_cover_only_in_part_change_nothing()
     {
         await using var admin = await CreateAsync("partial", "--read partial --write partial/k --open-prefix");
         await admin.Keyspace("partial").ReplaceAsync(ReplaceTests.Rows(700).Append(new("z", "v")), cancellation: Stop);
         await File.WriteAllTextAsync(_rounds.PathOf("partial.csv"), "key,value\nk0,v\nknew,v\n", Stop);
 
         var run = await _rounds.QsAsync("partial", $"import partial {_rounds.PathOf("partial.csv")} --delete-missing --max-delete 100% --yes");
-        Assert.Equal(702, (await ReplaceTests.StoredAsync(admin.Keyspace("partial"))).Count);
-        Assert.Contains("No key was deleted", run.Errors, StringComparison.Ordinal);
+        Assert.Equal(701, (await ReplaceTests.StoredAsync(admin.Keyspace("partial"))).Count);
+        Assert.Contains("Nothing was changed", run.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

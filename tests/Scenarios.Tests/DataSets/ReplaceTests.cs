@@ -33,7 +33,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     {
         var rows = Rows(20_000);
         var first = await Keys.ReplaceAsync(rows, cancellation: Stop);
-        Assert.Equal((20_000, false), (first.Added, first.IsAtomic));
+        Assert.Equal((20_000, true), (first.Added, first.IsAtomic));
         (rows["k1"], rows["k19999"], rows["new"]) = ("a", "b", "c");
         rows.Remove("k7");
 
@@ -134,7 +134,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     {
         var rows = Rows(6_000);
         await Keys.ReplaceAsync(rows, cancellation: Stop);
-        var importer = new Importer(Keys, new() { IsReplacement = true, AtomicRows = 0, BatchRows = 2_000 }, Stop);
+        await using var importer = new Importer(Keys, new() { IsReplacement = true, List = new() { BatchRows = 2_000 } }, Stop);
         foreach (var (line, (key, value)) in rows.Index())
         {
             if (line == 2_000)
@@ -148,7 +148,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
             await importer.AddAsync(new(Mutation.Put(key, value), line));
         }
 
-        await importer.DeleteMissingAsync();
+        await importer.CheckAsync();
         await importer.FinishAsync();
         await AssertHasAsync(Keys, rows);
         Assert.Equal(3, importer.Tally.Written);
@@ -172,7 +172,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_guard_counts_the_deletions_of_all_transactions()
+    public async Task A_guard_counts_the_deletions_of_all_parts()
     {
         await Keys.ReplaceAsync(Rows(12_000), cancellation: Stop);
         await shared.Cluster.RunAsync($"guard set {_name} --deletes 11000 --yes");
@@ -192,7 +192,8 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
         foreach (var keys in new[] { Keys, InterceptedKeyspace.Of(Keys, commit => commit()) })
         {
             var dry = await Assert.ThrowsAsync<QuicksilverException>(() => keys.ReplaceAsync(Rows(7), new() { DryRun = true }, Stop));
-            Assert.Equal((real.Code, real.Message), (dry.Code, dry.Message));
+            Assert.Equal((real.Code, real.Reasons), (dry.Code, dry.Reasons));
+            Assert.All([real, dry], e => Assert.Contains("3 keys would be deleted at once, more than 2", e.Message, StringComparison.Ordinal));
         }
     }
 
@@ -251,7 +252,8 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
             var rows = Enumerable.Range(0, 40).Select(_ => KeyValuePair.Create($"k{random.Next(30)}", $"{random.Next(2)}")).ToList();
             var wanted = rows.GroupBy(row => row.Key).ToDictionary(key => key.Key, key => key.Last().Value);
             var isAtomic = random.Next(3) == 0;
-            var settings = new ImportSettings { IsReplacement = true, AtomicRows = isAtomic ? 100 : 5, BatchRows = random.Next(1, 6), DeletionRows = 2 };
+            var batches = new ListSettings { Always = isAtomic ? BatchReason.None : BatchReason.Asked, BatchRows = random.Next(1, 6) };
+            var settings = new ImportSettings { IsReplacement = true, List = batches };
             var (left, arrives) = (random.Next(isAtomic ? 2 : 12), random.Next(2) == 0);
             var failing = InterceptedKeyspace.Of(Keys, async commit =>
             {
@@ -272,14 +274,24 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failure_after_some_batches_does_not_say_that_nothing_was_written()
+    public async Task One_value_that_a_guard_refuses_keeps_the_whole_list_out()
     {
         await shared.Cluster.RunAsync($"guard set {_name} --not-empty --yes");
         var rows = Rows(11_000);
         rows["k10999"] = "";
         var failure = await Assert.ThrowsAsync<QuicksilverException>(() => Keys.ReplaceAsync(rows, cancellation: Stop));
-        Assert.Equal((QuicksilverErrorCode.GuardRefused, WriteOutcome.Committed), (failure.Code, failure.Outcome));
-        Assert.Contains("has written 10500 keys", failure.Message, StringComparison.Ordinal);
+        Assert.Equal((QuicksilverErrorCode.GuardRefused, WriteOutcome.NotCommitted), (failure.Code, failure.Outcome));
+        Assert.Empty(await StoredAsync(Keys));
+    }
+
+    [Fact]
+    public async Task A_renamed_property_is_refused_until_the_job_drops_it()
+    {
+        await Keys.ReplaceAsync(Rows(10, """{"name":"a","price":1}"""), cancellation: Stop);
+        var renamed = Rows(10, """{"name":"a","net":1}""");
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => Keys.ReplaceAsync(renamed, cancellation: Stop));
+        Assert.EndsWith("DropColumns = [\"price\"]", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(10, (await Keys.ReplaceAsync(renamed, new() { DropColumns = ["price"] }, Stop)).Changed);
     }
 
     [Fact]
@@ -299,21 +311,14 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
 
     private static async Task ImportAsync(IKeyspace keys, ImportSettings settings, List<KeyValuePair<string, string>> rows)
     {
-        var importer = new Importer(keys, settings with { MaxDeletePercent = 100 }, Stop);
-        try
+        await using var importer = new Importer(keys, settings with { MaxDeletePercent = 100 }, Stop);
+        foreach (var (line, (key, value)) in rows.Index())
         {
-            foreach (var (line, (key, value)) in rows.Index())
-            {
-                importer.Keys.Add(key, isImported: true);
-                await importer.AddAsync(new(Mutation.Put(key, value), line));
-            }
+            importer.Keys.Add(key, isImported: true);
+            await importer.AddAsync(new(Mutation.Put(key, value), line));
+        }
 
-            await importer.DeleteMissingAsync();
-            await importer.FinishAsync();
-        }
-        finally
-        {
-            await importer.DrainAsync();
-        }
+        await importer.CheckAsync();
+        await importer.FinishAsync();
     }
 }

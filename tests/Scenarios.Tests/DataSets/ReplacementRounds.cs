@@ -64,9 +64,6 @@ internal sealed class ReplacementRounds(
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>False for a hub that does not tell its limits, at which a dry run knows only the guards that it may read.</summary>
-    public bool TellsLimits { get; init; } = true;
-
     public async Task SetUpAsync()
     {
         CertificateAuthority.Open(files, TimeProvider.System).IssueApplication("certificate", CertificateAuthority.DefaultLife).Dispose();
@@ -137,16 +134,8 @@ internal sealed class ReplacementRounds(
         Assert.Equal(round.IsRefused ? 0 : round.Missing, old.Concat(beside).Count(key => !stored.Contains(key)));
         Assert.Equal(round.IsRefused, refused);
 
-        var canForesee = TellsLimits || round.ExceedsOwnLimit || round is { Caller: "admin" or "informed", Overrides: false };
-        Assert.Equal(refused && canForesee, foreseen);
-        if (!refused || (round.UsesQs && (!round.ExceedsOwnLimit || round.Batch is not null)))
-        {
-            Assert.True(stored.IsSupersetOf(input), "A put is missing.");
-        }
-        else if (round.Added + round.Missing <= Limits.MaxMutations)
-        {
-            Assert.False(stored.Overlaps(added), "A refused transaction has written a key.");
-        }
+        Assert.Equal(refused, foreseen);
+        Assert.Equal(refused ? 0 : added.Length, added.Count(stored.Contains));
     }
 
     private async Task<(bool Foreseen, bool Refused)> ImportAsync(ReplacementRound round, string keyspace, string[] input)
@@ -157,7 +146,7 @@ internal sealed class ReplacementRounds(
         line += round.Batch is { } batch ? $" --batch {batch}" : "";
         line += $" --max-delete {round.MaxPercent}%";
         var dry = await QsAsync(round.Caller, $"{line} --dry-run --json");
-        Assert.True(dry.Code == (round.ExceedsOwnLimit ? Guarded : 0), dry.Errors);
+        Assert.True(dry.Code == (round.IsRefused ? Guarded : 0), dry.Errors);
         var real = await QsAsync(round.Caller, $"{line} --yes");
         Assert.True(real.Code is 0 or Guarded, real.Errors);
         return (dry.Output.Contains("\"refusal\"", StringComparison.Ordinal), real.Code == Guarded);

@@ -54,7 +54,7 @@ public sealed class GuardTests(SharedCluster shared)
         using var directory = new TempDirectory();
         await File.WriteAllTextAsync(directory.Sub("rows"), """{"key":"k","value":"v"}""", Stop);
         string[] import = ["import", Name, directory.Sub("rows"), "--delete-missing", "--yes", "--batch", "1"];
-        Assert.Contains("The file lacks 4 of 5 keys", (await QsAsync(7, "hub", import)).Errors, StringComparison.Ordinal);
+        Assert.Contains("4 keys would be deleted at once", (await QsAsync(7, "hub", import)).Errors, StringComparison.Ordinal);
         await QsAsync(0, "hub", [.. import, "--override-guard"]);
         string[] undo = ["undo", Name, "", "--to", $"{before}", "--yes"];
         await QsAsync(7, "hub", undo);

@@ -130,7 +130,7 @@ public sealed class QsTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task An_import_names_bad_lines_goes_on_and_can_be_run_again()
+    public async Task An_import_that_skips_bad_lines_names_them_and_can_be_run_again()
     {
         await QsAsync("hub", "keyspace", "create", "qs-import");
         using var directory = new TempDirectory();
@@ -152,9 +152,9 @@ public sealed class QsTests(SharedCluster shared)
             "{\"key\":\"cut\",\"val",
         };
         await File.WriteAllTextAsync(directory.Sub("rows"), string.Join('\n', lines), new UTF8Encoding(false), Stop);
-        var run = await QsAsync("us", "import", "qs-import", directory.Sub("rows"));
-        Assert.Equal(1, run.ExitCode);
-        Assert.Matches(@"^Imported 3 records( \(.*\))?\. Skipped 10 lines that cannot be imported\.\n$", run.Output);
+        var run = await QsAsync("us", "import", "qs-import", directory.Sub("rows"), "--skip-bad-rows");
+        Assert.Equal(0, run.ExitCode);
+        Assert.Matches(@"^Imported 2 records .* Skipped 10 lines that cannot be imported\.\n$", run.Output);
         foreach (var line in new[] { 2, 3, 4, 5, 7, 8, 9, 10, 12, 14 })
         {
             Assert.Contains($"qs: line {line} is left out: ", run.Errors, StringComparison.Ordinal);
@@ -164,10 +164,10 @@ public sealed class QsTests(SharedCluster shared)
         Assert.Contains("line 8 is left out: The key has 1025 bytes", run.Errors, StringComparison.Ordinal);
         var before = (await QsAsync("hub", "export", "qs-import")).Output;
         Assert.Equal("{\"key\":\"a\",\"value\":\"again\",\"metadata\":\"m\"}\n{\"key\":\"h\",\"value\":\"9\"}\n", before);
-        await QsAsync("us", "import", "qs-import", directory.Sub("rows"));
+        await QsAsync("us", "import", "qs-import", directory.Sub("rows"), "--skip-bad-rows");
         Assert.Equal(before, (await QsAsync("hub", "export", "qs-import")).Output);
 
-        var json = await QsAsync("us", "import", "qs-import", directory.Sub("rows"), "--json");
+        var json = await QsAsync("us", "import", "qs-import", directory.Sub("rows"), "--skip-bad-rows", "--json");
         Assert.All(json.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries), line => JsonDocument.Parse(line).Dispose());
     }
 
