@@ -90,16 +90,40 @@ public sealed class FlagImportTests
     }
 
     [Fact]
-    public void Problems_and_warnings_of_a_flag_are_named_with_its_line_and_without_values() => Assert.Collection(
-        new Imported(ImportFormat.Flags, """
+    public void Problems_and_warnings_of_a_flag_are_named_with_its_line_and_without_values()
+    {
+        var imported = new Imported(ImportFormat.Flags, """
             { "FeatureManagement": {
               "Sale": { "EnabledFor": [ { "Name": "TimeWindow", "Parameters": { "Start": "2031-05-01 09:00" } } ] },
               "Many": { "EnabledFor": [ { "Name": "Targeting", "Parameters": { "Audience": { "DefaultRolloutPercentage": 4711 } } } ] },
               "Own": { "EnabledFor": [ { "Name": "Browser" } ] } } }
-            """).Warnings.Where(warning => !warning.Contains("2031") && !warning.Contains("4711")),
-        warning => Assert.Matches("^2: flag 'Sale': .*no offset", warning),
-        warning => Assert.StartsWith("3: the flag 'Many' is invalid: ", warning),
-        warning => Assert.Matches("^4: flag 'Own': .*'Browser'", warning));
+            """);
+        Assert.Collection(
+            imported.Warnings.Where(warning => !warning.Contains("2031")),
+            warning => Assert.Matches("^2: flag 'Sale': .*no offset", warning),
+            warning => Assert.Matches("^4: flag 'Own': .*'Browser'", warning));
+        Assert.Matches("^3: the flag 'Many' is invalid: (?!.*4711)", Assert.Single(imported.Problems));
+        Assert.DoesNotContain("Many", imported.Keys.Keys);
+    }
+
+    public static MatrixTheoryData<string, string> FlagdShapes => new(
+        ["""{"on":true,"off":false}""", """{"on":"red","off":"blue"}""", """{"on":true,"off":0}"""],
+        ["{}", """{"if":[{"==":[{"var":"targetingKey"},"ada"]},"on","off"]}""", """{"fractional":[["off",1],["on",9]]}"""]);
+
+    [Theory]
+    [MemberData(nameof(FlagdShapes))]
+    public async Task Disabled_flag_of_flagd_is_off_and_has_no_variant_for_any_user(string variants, string targeting)
+    {
+        var imported = new Imported(ImportFormat.Flagd, $$"""
+            {"flags": {"f": {"state": "DISABLED", "defaultVariant": "on", "variants": {{variants}}, "targeting": {{targeting}} } } }
+            """);
+        var flag = Flag.Read("f", imported.Keys["f"]);
+        foreach (var user in Users.Append("ada"))
+        {
+            var answer = await flag.EvaluateAsync(user, [], TimeProvider.System);
+            Assert.Equal((false, null), (answer.IsEnabled, answer.Variant));
+        }
+    }
 
     private static async Task<string> BeforeAsync(string file, string name)
     {

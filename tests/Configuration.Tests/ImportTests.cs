@@ -89,8 +89,6 @@ public sealed class ImportTests
     [InlineData("\"a  \nb # c\"", "a  \nb # c", null)]
     [InlineData("'$B \\n'", "$B \\n", null)]
     [InlineData("\"C:\\dir\"", "C:\\dir", null)]
-    [InlineData("${B}", "${B}", "python-dotenv expands")]
-    [InlineData("\"pa$$w\"", "pa$$w", "Docker Compose and shells expand")]
     [InlineData("'${B}'", "${B}", "python-dotenv expands")]
     [InlineData("#fff", "#fff", "npm's dotenv starts a comment")]
     [InlineData(" #fff", "", "Docker Compose")]
@@ -108,6 +106,17 @@ public sealed class ImportTests
         Assert.Equal(value, imported.Keys["A"]);
         Assert.Equal(warning is null ? 0 : 1, imported.Warnings.Length);
         Assert.All(imported.Warnings, said => Assert.Matches($"^4: .*{warning}", said));
+    }
+
+    [Theory]
+    [InlineData("A=${secret}")]
+    [InlineData("A=\"pa$$secret\"")]
+    [InlineData("A__B.Json=$secret")]
+    public void Env_value_with_a_variable_is_a_bad_line(string line)
+    {
+        var imported = new Imported(ImportFormat.Env, line);
+        Assert.Empty(imported.Keys);
+        Assert.Matches("^1: it has a (?!.*secret).*single quotes", Assert.Single(imported.Problems));
     }
 
     [Theory]

@@ -17,6 +17,7 @@ public sealed class DatabaseRoundTripTests(SharedCluster shared) : IDisposable
 
     private readonly TempDirectory _directory = new();
     private int _keyspaces;
+    private string _null = "";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -31,7 +32,7 @@ public sealed class DatabaseRoundTripTests(SharedCluster shared) : IDisposable
             SET TIME ZONE '{s_zones[random.Next(s_zones.Length)]}';
             CREATE TYPE stock_state AS ENUM ('in_stock', 'sold_out', 'back_ordered');
             {sql}
-            \copy products TO rows.csv WITH (FORMAT csv, HEADER, NULL '{s_nulls[random.Next(s_nulls.Length)]}')
+            \copy products TO rows.csv WITH (FORMAT csv, HEADER, NULL '{_null}')
             ROLLBACK;
             """));
     }
@@ -41,7 +42,7 @@ public sealed class DatabaseRoundTripTests(SharedCluster shared) : IDisposable
     {
         var program = Needs.Program("sqlite3", "sqlite3");
         return RoundTripAsync(isPostgres: false, (sql, random) => RunAsync(
-            program, ["-bail", "-csv", "-header", "-nullvalue", s_nulls[random.Next(s_nulls.Length)]],
+            program, ["-bail", "-csv", "-header", "-nullvalue", _null],
             $"{sql}\n.output rows.csv\nSELECT * FROM products;"));
     }
 
@@ -52,9 +53,12 @@ public sealed class DatabaseRoundTripTests(SharedCluster shared) : IDisposable
         {
             var (random, name) = (new Random(seed), $"exported-{(isPostgres ? "postgres" : "sqlite")}-{_keyspaces++}");
             var rows = Enumerable.Range(0, 100).ToDictionary(i => $"{i}", _ => RandomRow(random));
+            _null = s_nulls[random.Next(s_nulls.Length)];
             await export(SqlOf(rows, isPostgres), random);
             await shared.Cluster.RunAsync($"keyspace create {name}");
-            var import = await shared.Cluster.QsAsync("hub", "import", name, Path.Combine(_directory.Path, "rows.csv"), "--key-column", "sku");
+            var import = await shared.Cluster.QsAsync(
+                "hub", "import", name, Path.Combine(_directory.Path, "rows.csv"), "--key-column", "sku",
+                "--null", _null, "--text-column", "plain_text");
             Assert.True(import.ExitCode == 0, import.Errors);
             await shared.Cluster.LevelAsync("eu", Stop);
             await using var client = shared.Cluster.Connect("eu");
