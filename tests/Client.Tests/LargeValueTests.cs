@@ -308,7 +308,9 @@ public sealed class LargeValueTests : IAsyncDisposable
         _node.Value = new(new(5, 6), Half, Limits.MaxValueBytes, ChainHash.DigestOf(new byte[Half]));
         var plan = new UndoPlan(new(5), new(9), [new("a", new(8), IsThere: false, new(5)), new("b", new(8), IsThere: false, new(5))], [], [], new(1));
         Assert.Equal(QuicksilverErrorCode.InvalidRequest, (await Assert.ThrowsAsync<QuicksilverException>(async () => await _files.History.UndoAsync(plan, cancellation: Stop))).Code);
-        Assert.Equal(0, _node.Commits);
+
+        // The only command has asked whether the hub has bulk transactions.
+        Assert.Equal(1, _node.Commits);
         var undone = await _files.History.UndoAsync(plan, inParts: true, Stop);
         Assert.Equal((CommitStatus.Committed, 2, 2), (undone.Status, undone.Keys, undone.Transactions));
     }

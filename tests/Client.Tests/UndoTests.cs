@@ -32,7 +32,7 @@ public sealed class UndoTests : IAsyncDisposable
         private int _commits;
 
         /// <summary>Of each commit in turn; the last stands for all that follow.</summary>
-        public Func<Task<CommitOutcome>>[] Outcomes { get; set; } = [];
+        public Func<Task<CommitOutcome>>[] Outcomes { get; set => (field, _commits) = (value, 0); } = [];
 
         /// <summary>What has changed up to a revision, the newest first: all in one answer.</summary>
         public Func<Revision?, Payload> Changes { get; set; } = static _ => default;
@@ -56,13 +56,13 @@ public sealed class UndoTests : IAsyncDisposable
 
     private static Func<Task<CommitOutcome>> Answer(CommitOutcome outcome) => () => Task.FromResult(outcome);
 
-    /// <summary>Undoes so many new keys, which takes a transaction for each thousand.</summary>
+    /// <summary>Undoes so many new keys at a hub without bulk transactions, which takes a transaction for each thousand.</summary>
     private async Task<UndoResult> UndoAsync(int keys, CancellationToken cancellation, params Func<Task<CommitOutcome>>[] outcomes)
     {
-        _node.Outcomes = outcomes;
+        _node.Outcomes = keys > Limits.MaxConditions ? [Answer(BulkCommit.NeedsLevel), .. outcomes] : outcomes;
         var plan = new UndoPlan(new(5), new(9), [.. Enumerable.Range(0, keys).Select(i => new UndoStep($"k{i}", new(8), IsThere: true, null))], [], [], new(1));
         var deadline = _time.GetUtcNow() + QuicksilverClientOptions.DefaultDeadline;
-        var undo = History.UndoAsync(plan, inParts: true, cancellation).AsTask();
+        var undo = History.UndoAsync(plan, inParts: false, cancellation).AsTask();
         await Eventually.TrueAsync(
             () =>
             {
@@ -79,7 +79,7 @@ public sealed class UndoTests : IAsyncDisposable
         var committed = Answer(CommitOutcome.Committed(new(10)));
         var refused = await Assert.ThrowsAsync<QuicksilverException>(() => UndoAsync(Limits.MaxConditions + 1, Stop, committed, Answer(CommitOutcome.Denied("no right"))));
         Assert.Equal((QuicksilverErrorCode.AccessDenied, WriteOutcome.Committed, (OperationId?)null), (refused.Code, refused.Outcome, refused.OperationId));
-        Assert.Contains($"{Limits.MaxConditions} keys in 1 transactions, the last at revision 10", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"{Limits.MaxConditions} keys, at revision 10", refused.Message, StringComparison.Ordinal);
         Assert.Contains("no right", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("Nothing was changed", refused.Message, StringComparison.Ordinal);
     }
@@ -116,8 +116,22 @@ public sealed class UndoTests : IAsyncDisposable
             return CommitOutcome.Unavailable;
         }));
         var inner = Assert.IsType<QuicksilverException>(cancelled.InnerException);
-        Assert.Contains($"{Limits.MaxConditions} keys in 1 transactions", inner.Message, StringComparison.Ordinal);
+        Assert.Contains($"{Limits.MaxConditions} keys, at revision 10", inner.Message, StringComparison.Ordinal);
         Assert.NotEqual(WriteOutcome.NotCommitted, inner.Outcome);
+    }
+
+    [Fact]
+    public async Task An_undo_above_the_bulk_limit_is_written_in_batches_only_if_the_caller_asks()
+    {
+        _node.Outcomes = [Answer(CommitOutcome.Committed(new(10)))];
+        var steps = Enumerable.Range(0, Limits.MaxBulkMutations + 1).Select(i => new UndoStep($"k{i}", new(8), IsThere: true, null));
+        var plan = new UndoPlan(new(5), new(9), [.. steps], [], [], new(1));
+        var refused = await Assert.ThrowsAsync<QuicksilverException>(() => History.UndoAsync(plan, cancellation: Stop).AsTask());
+        Assert.Equal((QuicksilverErrorCode.InvalidRequest, WriteOutcome.NotCommitted), (refused.Code, refused.Outcome));
+        Assert.Contains("--in-parts", refused.Message, StringComparison.Ordinal);
+
+        var undone = await History.UndoAsync(plan, inParts: true, Stop);
+        Assert.Equal((plan.Steps.Count, 251), (undone.Keys, undone.Transactions));
     }
 
     [Fact]

@@ -364,7 +364,7 @@ public sealed class PastTests
             for (var at = Math.Max(Oldest - 1, 1); at <= Now; at++)
             {
                 var options = new ScanOptions { Prefix = "a"u8.ToArray(), Start = "ab"u8.ToArray(), Read = ReadOptions.Linearizable, Reverse = at % 2 == 0 };
-                var scan = new PastScan(Client.Keyspace("flags"), options, new(at));
+                var scan = new PastScan(Client.Keyspace("flags"), options, new(at), long.MaxValue);
                 var rows = await scan.ListAsync(Stop).Select(row => (row.Key.ToString(), row.Entry.Text, row.Entry.Revision.Value)).ToListAsync(Stop);
                 var asked = s_keys.Where(key => key.StartsWith('a') && key != "a").ToLookup(key => KnownFrom(key, at, Oldest) == at);
                 var had = asked[true].Where(_states[(int)at].ContainsKey).Select(key => (key, _states[(int)at][key].Value, _states[(int)at][key].Revision));

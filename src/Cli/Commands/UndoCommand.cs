@@ -34,7 +34,10 @@ internal static class UndoCommand
         {
             Description = "Only if no key has changed after this revision, which is shown without --yes", Validators = { Checks.AtLeast(0) },
         };
-        var inParts = new Option<bool>("--in-parts") { Description = "Use several transactions if one is not enough: 1,000 keys or 4 MiB" };
+        var inParts = new Option<bool>("--in-parts")
+        {
+            Description = "Write in batches if the undo does not fit one revision: 250,000 keys or 100 MiB",
+        };
         var overrideGuard = ValueCommands.OverrideGuard();
         var now = WriteTarget.NowOption();
         return add(
@@ -70,7 +73,7 @@ internal static class UndoCommand
                 {
                     var preview = new UndoPreview(run, target, staged);
                     await preview.WriteAsync(plan.Steps);
-                    return await SumUpAsync(run, plan, preview.Expired);
+                    return await SumUpAsync(run, target.Keyspace, plan, preview.Expired);
                 }
 
                 if (parsed.GetValue(unchangedSince) is { } seen && plan.Steps.FirstOrDefault(step => step.ChangedAt.Value > seen) is { } changed)
@@ -142,12 +145,17 @@ internal static class UndoCommand
         await check.ThrowIfPartingAsync(run, target);
     }
 
-    private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan, int expired)
+    private static async Task<int> SumUpAsync(Invocation run, IKeyspace keyspace, UndoPlan plan, int expired)
     {
         if (await WarnAsync(run, plan) && plan.Steps.Count == 0)
         {
             await run.Errors.WriteLinesAsync(UndoSummary.OfPreview(plan));
             return ExitCodes.Ok;
+        }
+
+        if (plan.Steps.Count > Limits.MaxConditions && !await ((KeyspaceClient)keyspace).SupportsBulkAsync(run.Cancellation))
+        {
+            await run.Errors.WriteLineAsync($"qs: The undo would be written in batches, because {BatchReason.OldHub.Explain()}.");
         }
 
         await run.Errors.WriteLinesAsync(UndoSummary.OfPreview(plan, expired));
@@ -156,7 +164,14 @@ internal static class UndoCommand
 
     private static async Task<int> UndoAsync(Invocation run, WriteTarget target, UndoPlan plan, bool inParts)
     {
-        var result = await target.Keyspace.History.UndoAsync(plan, inParts, run.Cancellation);
+        var writer = new UndoWriter((KeyspaceHistory)target.Keyspace.History, plan, run.Cancellation) { InParts = inParts };
+        var result = await writer.RunAsync();
+        if (result.Transactions > 1)
+        {
+            await run.Errors.WriteLineAsync(
+                $"qs: The undo was written in batches, because {writer.Reason.Explain()}. Readers have seen the states between them.");
+        }
+
         if (run.Json)
         {
             run.WriteJson(json =>
@@ -174,7 +189,7 @@ internal static class UndoCommand
         }
         else if (result.Keys > 0)
         {
-            run.WriteLine(await UndoSummary.OfResultAsync(run, target.Keyspace, plan, result));
+            run.WriteLine(UndoSummary.OfResult(target.Keyspace, plan, result, writer.Expired));
         }
         else if (result.Status == CommitStatus.Unchanged)
         {

@@ -1,4 +1,3 @@
-using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using static Quicksilver.Cli.Wording.English;
@@ -21,56 +20,37 @@ internal static class UndoSummary
         var others = plan.Steps.Count - deleted;
         var changes = ListNonZero(
             (others, $"roll back {Count(others, "key")} to revision {plan.To}"), (deleted, $"delete {Count(deleted, "key")}"));
-        var options = plan.Steps.Count > Limits.MaxConditions ? "--yes --in-parts" : "--yes";
+        var options = plan.Steps.Count > Limits.MaxBulkMutations ? "--yes --in-parts" : "--yes";
         return $"qs: This would {changes}. Nothing was changed.{Environment.NewLine}"
             + $"qs: To confirm, add {options} --if-unchanged-since {plan.Seen}";
     }
 
-    /// <summary>For an undo that has written a key. It names restored values only if it has seen that their keys exist.</summary>
-    public static async Task<string> OfResultAsync(Invocation run, IKeyspace keyspace, UndoPlan plan, UndoResult result)
+    /// <summary>For an undo that has written a key.</summary>
+    /// <param name="expired">The keys whose earlier values did not come back.</param>
+    public static string OfResult(IKeyspace keyspace, UndoPlan plan, UndoResult result, List<Key> expired)
     {
         var parts = result.Transactions > 1 ? $", in {result.Transactions} transactions" : "";
         var committed = $"Committed at revision {result.Revision}{parts}.";
         var general = $"Rolled back {Count(result.Keys, "key")} in '{keyspace.Name}'. {committed}";
 
-        // Staged keys get the values of the stable copy. Their push should not wait for the read below.
+        // Staged keys get the values of the stable copy.
         var mayBeStaged = RolloutNames.AsNext(keyspace.Name.Value) is not null;
         if (mayBeStaged || result.Transactions > 1 || result.Keys != plan.Steps.Count)
         {
             return general;
         }
 
-        Key[] restored = [.. plan.Steps.Where(step => step.Version is not null).Select(step => step.Key)];
-        try
+        if (expired is [var first, .. var more])
         {
-            // An undo deletes a key whose earlier value has expired, and its result does not say so.
-            if (await FindAbsentAsync(keyspace, restored, run.Cancellation) is [var first, .. var more])
-            {
-                var absent = $"{Count(more.Length + 1, "of them does", "of them do")} not exist now ('{first}'{(more is [] ? "" : ", ...")})";
-                return $"{general} {absent}. Values that have expired do not come back.";
-            }
-        }
-        catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
-        {
-            // The undo is committed, so a failed read must not fail the command.
-            return general;
+            var absent = $"{Count(expired.Count, "of them does", "of them do")} not exist now ('{first}'{(more is [] ? "" : ", ...")})";
+            return $"{general} {absent}. Values that have expired do not come back.";
         }
 
-        var deleted = result.Keys - restored.Length;
+        var restored = plan.Steps.Count(step => step.Version is not null);
+        var deleted = result.Keys - restored;
         var changes = ListNonZero(
-            (restored.Length, $"restored {Count(restored.Length, "key to its value", "keys to their values")} at revision {plan.To}"),
+            (restored, $"restored {Count(restored, "key to its value", "keys to their values")} at revision {plan.To}"),
             (deleted, $"deleted {Count(deleted, "key")}"));
         return $"{Sentence(changes)} {committed}";
-    }
-
-    private static async Task<Key[]> FindAbsentAsync(IKeyspace keyspace, Key[] keys, CancellationToken cancellation)
-    {
-        if (keys.Length == 0)
-        {
-            return [];
-        }
-
-        var entries = await keyspace.GetManyAsync(keys, ReadOptions.Session with { WithLargeValues = false }, cancellation);
-        return [.. keys.Where((_, index) => entries[index] is null)];
     }
 }

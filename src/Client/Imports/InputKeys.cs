@@ -77,6 +77,7 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
         }
 
         var steps = plan.Steps.Concat(plan.Lost.Select(key => new UndoStep(key, start, IsThere: true, null)));
+        var (own, restored) = (keyspace.History as KeyspaceHistory, new List<UndoStep>());
         foreach (var step in steps.Where(step => step.ChangedAt < before && !isWritten(step.Key)))
         {
             var isKnown = _isImported.TryGet(step.Key.Span, out var isImported);
@@ -84,14 +85,28 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
             {
                 yield return ImportRow.DeletionOf(step.Key);
             }
+            else if (isImported && own is not null && step.Version is not null)
+            {
+                restored.Add(step);
+            }
             else if (isImported && await keyspace.History.GetAsync(step.Key, step.Version ?? start, cancellation).ConfigureAwait(false) is { } entry)
             {
-                yield return new(Mutation.Put(step.Key, entry.Value, entry.Metadata), long.MaxValue - 1)
-                {
-                    Expires = entry.ExpiresAt, Outcome = step.IsThere ? RowOutcome.Changed : RowOutcome.Added,
-                };
+                yield return RowOf(step, entry);
             }
         }
+
+        if (own is not null)
+        {
+            await foreach (var (step, entry) in new PastValues(own, null, cancellation).ReadAsync(restored).ConfigureAwait(false))
+            {
+                yield return RowOf(step, await entry.LoadAsync(cancellation).ConfigureAwait(false));
+            }
+        }
+
+        static ImportRow RowOf(UndoStep step, Entry entry) => new(Mutation.Put(step.Key, entry.Value, entry.Metadata), long.MaxValue - 1)
+        {
+            Expires = entry.ExpiresAt, Outcome = step.IsThere ? RowOutcome.Changed : RowOutcome.Added,
+        };
     }
 
     /// <summary>False if no key with the prefix has changed after one revision and before another.</summary>
@@ -108,8 +123,8 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
         }
 
         const HistoryFlags Keys = HistoryFlags.Prefix | HistoryFlags.KeysOnly;
-        var answer = await history.AskAsync(prefix, Keys, new Revision(before.Value - 1), after, 1, cancellation, ReadOptions.Linearizable)
-            .ConfigureAwait(false);
+        var answer = await history.ListChangesAsync(prefix, Keys, new(before.Value - 1), after, 1, cancellation, ReadOptions.Linearizable)
+            .FirstAsync(cancellation).ConfigureAwait(false);
         return answer.Changes.Length > 0 || answer.End is not (HistoryEnd.Asked or HistoryEnd.Keyspace);
     }
 

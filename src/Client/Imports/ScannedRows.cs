@@ -114,12 +114,11 @@ internal sealed class ScannedRows(
     /// <summary>Notes the keys that any writer has changed since the last call. The answers go from the newest revision back.</summary>
     private async Task FollowChangesAsync()
     {
-        Revision? newest = null, upTo = null;
-        do
+        const HistoryFlags Keys = HistoryFlags.Prefix | HistoryFlags.KeysOnly;
+        Revision? newest = null;
+        var answers = history.ListChangesAsync(settings.Prefix, Keys, null, _followed, PageRows, cancellation, ReadOptions.Linearizable);
+        await foreach (var answer in answers.ConfigureAwait(false))
         {
-            var answer = await history.AskAsync(
-                settings.Prefix, HistoryFlags.Prefix | HistoryFlags.KeysOnly, upTo, _followed, PageRows, cancellation, ReadOptions.Linearizable)
-                .ConfigureAwait(false);
             if (answer.End is not (HistoryEnd.More or HistoryEnd.Asked) || answer.Context.Position.History != start.History)
             {
                 throw Lost();
@@ -127,11 +126,9 @@ internal sealed class ScannedRows(
 
             UndoPlanner.Unpack(answer.Changes, (_, changes) => changes.ForEach(NoteChange));
             newest ??= answer.From;
-            upTo = answer.End == HistoryEnd.More ? answer.Next : null;
         }
-        while (upTo is not null);
 
-        _followed = newest.Value;
+        _followed = newest!.Value;
     }
 
     private void NoteChange((Key Key, RowState State) change)

@@ -123,10 +123,8 @@ internal sealed class UndoRoutes(
         }
 
         var (now, zone, values) = (time.GetUtcNow(), ViewerZone.Find(viewer), new List<Value>());
-        async Task<Value> DescribeAsync(Target target)
+        async Task<Value> DescribeAsync(UndoStep step, Entry? after)
         {
-            var step = new UndoStep(Key.From(target.Key), default, true, target.Version is { } version ? new Revision(version) : null);
-            var after = await history.ReadTargetAsync(step, null, query.Cancellation).ConfigureAwait(false);
             var before = await query.Keyspace.GetAsync(step.Key, PageQuery.SmallValues, query.Cancellation).ConfigureAwait(false);
 
             // The undo does not bring back a value whose time to live is over.
@@ -134,9 +132,11 @@ internal sealed class UndoRoutes(
             return new(words, new[] { before, after }.Any(entry => entry is not null && ApplyMark.Read(entry.Metadata.Span) is not null));
         }
 
-        foreach (var part in keys.Chunk(ReadsAtOnce))
+        var steps = keys.Select(one => new UndoStep(Key.From(one.Key), default, true, one.Version is { } version ? new Revision(version) : null));
+        var earlier = new PastValues(history, null, query.Cancellation).ReadInOrderAsync([.. steps]);
+        await foreach (var part in earlier.Chunk(ReadsAtOnce).ConfigureAwait(false))
         {
-            values.AddRange(await Task.WhenAll(part.Select(DescribeAsync)).ConfigureAwait(false));
+            values.AddRange(await Task.WhenAll(part.Select(one => DescribeAsync(one.Step, one.Entry))).ConfigureAwait(false));
         }
 
         return values;

@@ -18,9 +18,10 @@ internal sealed class UndoRun(HttpResponse response, LoggedClient client, Keyspa
     /// <param name="cancellation">Not that of the request: a closed tab must not leave half of an import.</param>
     public async Task RunAsync(UndoPlan plan, CancellationToken cancellation)
     {
+        var writer = new UndoWriter(history, plan, cancellation) { IsAsWritten = true, Around = CommitAsync };
         try
         {
-            var result = await history.UndoAsWrittenAsync(plan, CommitAsync, cancellation).ConfigureAwait(false);
+            var result = await writer.RunAsync().ConfigureAwait(false);
             if (result.Changed is not { } key)
             {
                 await ReportAsync("done").ConfigureAwait(false);
@@ -33,6 +34,12 @@ internal sealed class UndoRun(HttpResponse response, LoggedClient client, Keyspa
             {
                 throw Outdated();
             }
+        }
+        catch (QuicksilverException) when (writer.IsTooLarge)
+        {
+            throw new BadRequestException(
+                $"Nothing was undone, because the earlier values do not fit one revision, which takes {Limits.MaxBulkBytes >> 20} MiB. "
+                + $"To undo the change in batches, run: qs undo {history.Name} --change {plan.Seen} --in-parts", StatusCodes.Status409Conflict);
         }
         catch (QuicksilverException e) when (_keys > 0)
         {

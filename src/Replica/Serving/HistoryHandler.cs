@@ -164,7 +164,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return Answer(view, search, HistoryEnd.More) with { Skew = lead };
         }
 
-        return search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
+        return search.Run(keyspace) is not { } end ? TooOld(view, search.Oldest)
+            : search.Refusal is { } refusal ? Refuse(ReadStatus.Invalid, node.Answer(view.Progress), refusal)
+            : Answer(view, search, end);
     }
 
     private HistoryAnswer ReadVersions(View view, KeyspaceId keyspace, HistoryRequest request)
@@ -191,13 +193,15 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         return next > view.Progress.Oldest || next == Revision.None.Next ? new(next.Value - 1) : null;
     }
 
-    private HistoryAnswer TooOld(View view) =>
-        Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {view.Progress.Oldest}.") with { Oldest = view.Progress.Oldest };
+    private HistoryAnswer TooOld(View view) => TooOld(view, view.Progress.Oldest);
+
+    private HistoryAnswer TooOld(View view, Revision oldest) =>
+        Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {oldest}.") with { Oldest = oldest };
 
     private HistoryAnswer Answer(View view, Search search, HistoryEnd end) => new(
-        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory), search.From, search.Next, end, view.Progress.Oldest, null)
+        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory), search.From, search.Next, end, search.Oldest, null)
     {
-        CompleteFrom = search.CompleteFrom,
+        CompleteFrom = search.CompleteFrom, NextKey = new(search.NextKey),
     };
 
     private static HistoryAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) =>
@@ -211,6 +215,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         // Bytes of large values that the answer refers to.
         private long _elsewhere;
+
+        // Bytes of the records and bulk parts that were read.
+        private long _read;
 
         public required Revision Since { get; init; }
 
@@ -227,6 +234,15 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         /// <inheritdoc cref="HistoryAnswer.CompleteFrom"/>
         public Revision? CompleteFrom { get; private set; }
+
+        /// <summary>The log begins later than it says if the search has met a bulk record without its parts.</summary>
+        public Revision Oldest { get; private set; } = view.Progress.Oldest;
+
+        /// <inheritdoc cref="HistoryAnswer.NextKey"/>
+        public byte[] NextKey { get; private set; } = [];
+
+        /// <summary>Not null if the first revision is too large for a caller that does not take pages.</summary>
+        public string? Refusal { get; private set; }
 
         public ByteWriter Changes { get; } = new(1024);
 
@@ -262,7 +278,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             }
 
             using var past = view.OpenPast(keyspace);
-            if (!past.Seek(revision) || past.Record.Header.Revision != revision || !Take(past.Record))
+            if (!past.Seek(revision) || past.Record.Header.Revision != revision || !view.HasChangesOf(past.Record) || !Take(past.Record))
             {
                 return false;
             }
@@ -295,7 +311,6 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         private HistoryEnd? Look(KeyspaceId keyspace, Revision start)
         {
             var (found, left) = (0, maxRecords);
-            long read = 0;
             using var past = view.OpenPast(keyspace);
             for (var more = past.Seek(start); more; more = past.Previous())
             {
@@ -310,10 +325,20 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
                     return HistoryEnd.Rights;
                 }
 
+                if (past.Record.IsBulk && BulkPage.MayChange(past.Record, request) && !view.HasChangesOf(past.Record))
+                {
+                    return EndAtLostParts(keyspace, revision);
+                }
+
                 found += Take(past.Record) ? 1 : 0;
+                if (NextKey.Length > 0)
+                {
+                    return EndWithin(revision);
+                }
+
                 Next = new(revision.Value - 1);
-                read += past.Record.MutationBytes.Length;
-                if (found == request.Limit || Changes.Length + _elsewhere >= Limits.MaxBatchBytes || read >= Limits.MaxReadBytes || --left == 0)
+                _read += past.Record.MutationBytes.Length;
+                if (found == request.Limit || Changes.Length + _elsewhere >= Limits.MaxBatchBytes || _read >= Limits.MaxReadBytes || --left == 0)
                 {
                     return HistoryEnd.More;
                 }
@@ -327,6 +352,36 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             // The hub goes on from here, or from the beginning.
             Next = new(view.Progress.Oldest.Value - 1);
             return From > Next ? HistoryEnd.More : null;
+        }
+
+        /// <summary>The record may have changed the keys, so older records and kept rows prove nothing.</summary>
+        private HistoryEnd? EndAtLostParts(KeyspaceId keyspace, Revision revision)
+        {
+            (Oldest, Next) = (revision.Next, revision);
+            if (!_isPrefix)
+            {
+                using var row = view.Get(keyspace, request.Key.Span);
+                if (row.Found && row.Row.Revision == revision)
+                {
+                    return TakeRow(row.Row);
+                }
+            }
+
+            return IsHub ? HistoryEnd.Log : From > Next ? HistoryEnd.More : null;
+        }
+
+        /// <summary>A caller that does not take pages first gets the later revisions, because it may need no more.</summary>
+        private HistoryEnd EndWithin(Revision revision)
+        {
+            Next = revision;
+            if (!request.TakesPages)
+            {
+                NextKey = [];
+                Refusal = From > revision ? null
+                    : $"Revision {revision} is a bulk transaction with more changes than this client can list. Upgrade the client or qs";
+            }
+
+            return HistoryEnd.More;
         }
 
         /// <summary>At the beginning of the hub's log: what the key was before it. A principal hears that if it had its present rights by then.</summary>
@@ -352,8 +407,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         private bool Take(in RecordView record)
         {
-            if (!(_isPrefix
-                ? ChangeBlock.TryPackBelow(view, record, [request.Key.Memory], _withValues, Changes, ref _elsewhere)
+            if (!(record.IsBulk ? TakeBulk(record)
+                : _isPrefix ? ChangeBlock.TryPackBelow(view, record, [request.Key.Memory], _withValues, Changes, ref _elsewhere)
                 : ChangeBlock.TryPack(view, record, request.Key.Span, _withValues, Changes, ref _elsewhere)))
             {
                 return false;
@@ -361,6 +416,25 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
             Authors.WriteVarint(view.ToWall(record.Header.LogTime).Value);
             Authors.WriteBytes(NamesAuthors ? record.Principal : default);
+            return true;
+        }
+
+        private bool TakeBulk(in RecordView record)
+        {
+            if (!BulkPage.MayChange(record, request))
+            {
+                return false;
+            }
+
+            var page = BulkPage.Read(view, record, request);
+            (_read, NextKey) = (_read + page.ReadBytes, page.NextKey);
+            if (page.Count == 0 || (NextKey.Length > 0 && !request.TakesPages))
+            {
+                return false;
+            }
+
+            page.WriteTo(Changes, record.Header.Revision);
+            _elsewhere += page.ElsewhereBytes;
             return true;
         }
     }

@@ -38,9 +38,13 @@ internal sealed class VersionReader(View view, KeyspaceId keyspace, Func<ReadOnl
 
             var isFound = revision >= view.Progress.Oldest && past.Seek(revision);
             _readBytes += isFound ? past.Record.MutationBytes.Length : 0;
-            if (!isFound || past.Record.Header.Revision != revision)
+            if (!isFound || past.Record.Header.Revision != revision || !view.HasChangesOf(past.Record))
             {
                 ReadRows(left[..count]);
+            }
+            else if (past.Record.IsBulk)
+            {
+                ReadParts(past.Record, left[..count]);
             }
             else
             {
@@ -69,6 +73,29 @@ internal sealed class VersionReader(View view, KeyspaceId keyspace, Func<ReadOnl
         {
             reader = new(record.MutationBytes[offsets[i]..]);
             Take(versions[i], record.Header, offsets[i] > 0 ? MutationFormat.Read(ref reader) : default);
+        }
+    }
+
+    private void ReadParts(in RecordView record, ReadOnlySpan<WantedVersion> versions)
+    {
+        using var changes = new MutationCursor(view, record);
+        var readBefore = _readBytes;
+        scoped MutationView mutation = default;
+        var hasMore = true;
+        foreach (var version in versions)
+        {
+            if (hasMore && mutation.Key.SequenceCompareTo(version.Key.Span) < 0)
+            {
+                changes.SkipTo(version.Key.Span);
+                hasMore = changes.Next(out mutation);
+            }
+
+            Take(version, record.Header, hasMore && mutation.Key.SequenceEqual(version.Key.Span) ? mutation : default);
+            _readBytes = readBefore + changes.PartBytes;
+            if (IsFull)
+            {
+                return;
+            }
         }
     }
 

@@ -59,6 +59,30 @@ public sealed class StagedUndoTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Fact]
+    public async Task A_list_that_was_served_is_read_and_comes_back_at_one_revision()
+    {
+        const int Rows = Limits.MaxMutations + 1;
+        async Task<Revision> ServeAsync(string value)
+        {
+            var rows = Enumerable.Range(0, Rows).Select(i => Mutation.Put($"row/{i:00000}", System.Text.Encoding.UTF8.GetBytes(value)));
+            var written = await Next.CommitAsync([], [.. rows], cancellation: Stop);
+            await QsAsync("rollout wait KS");
+            return written.Revision;
+        }
+
+        await BeginAsync();
+        await QsAsync("rollout set KS --freeze false --bake 0s");
+        var good = await ServeAsync("good");
+        await ServeAsync("bad");
+        await QsAsync("rollout set KS --freeze");
+        Assert.Equal(Rows, Lines(await QsAsync($"scan KS.next --prefix row/ --at {good} --json")).Count(row => $"{row["value"]}" == "good"));
+
+        await QsAsync($"undo KS.next row/ --to {good} --yes");
+        var undone = await Next.ScanAsync(new() { Prefix = "row/"u8.ToArray(), Read = ReadOptions.Linearizable }, Stop).ToListAsync(Stop);
+        Assert.Equal(("good", Rows), Assert.Single(undone.GroupBy(row => (row.Entry.Text, row.Entry.Revision), (by, rows) => (by.Text, rows.Count()))));
+    }
+
+    [Fact]
     public async Task Undo_of_a_correction_to_a_time_of_the_hold_does_not_push_the_rejected_change()
     {
         await BeginAsync();

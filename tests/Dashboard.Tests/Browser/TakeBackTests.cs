@@ -53,10 +53,10 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         var keyboard = new KeyboardUser(page);
         await company.QsAsync("keyspace create rows");
         await ImportAsync("rows", 1_200, "good");
-        await ImportAsync("rows", 2_001, Markup);
+        await ImportAsync("rows", 2_001, Markup, " --batch 500");
         var last = await LastRevisionAsync(page, "rows");
         await page.GoAsync("/audit?keyspace=rows");
-        await Task.WhenAll(page.SeeAsync("2,001 keys"), page.SeeAsync("1,200 keys"));
+        await Task.WhenAll(page.SeeAsync("2,001 put"), page.SeeAsync("1,200 put"));
         await keyboard.ActivateAsync($"Undo the change of revision {last}");
         await Task.WhenAll(page.SeeAsync("2,001 writes by cert:admin"), page.SeeAsync($"was {Markup}"));
 
@@ -67,23 +67,23 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await page.CheckLayoutsAsync("undo");
 
         await keyboard.ConfirmAsync("rows", "Undo the change");
-        await Task.WhenAll(page.SeeAsync("Undid the change of 2,000 keys. Left 1 key unchanged."), page.SeeAsync("2 transactions"));
+        await page.SeeAsync("Undid the change of 2,000 keys. Left 1 key unchanged.");
         Assert.Equal(Enumerable.Repeat("good", 1_200).Append("mine"), await ValuesAsync("rows"));
-        Assert.Equal(["NotCommitted", "Committed", "Committed"], Logged("rows", "undo"));
+        Assert.Equal(["NotCommitted", "Committed"], Logged("rows", "undo"));
         Assert.Contains("on-call/ed", await company.Cluster.RunAsync("history rows row/0000"), StringComparison.Ordinal);
         await page.CheckLayoutsAsync("undone");
         await page.EndAsync();
     }
 
     [Fact]
-    public async Task An_undo_that_a_guard_stops_is_continued_with_an_override_and_outlives_its_connection()
+    public async Task An_undo_that_a_guard_refuses_changes_nothing_and_with_an_override_outlives_its_connection()
     {
         var page = await company.SignInAsync(browser, "flo:on-call", 403, 409, 422);
         var keyboard = new KeyboardUser(page);
         await company.QsAsync("keyspace create parts");
         await ImportAsync("parts", 1_200, "good");
         Assert.Equal(200, await PostAsync(page, "v1/parts", new { mutations = new[] { new { put = "row/1500", value = "" } } }));
-        await ImportAsync("parts", 4_100, "bad");
+        await ImportAsync("parts", 4_100, "bad", " --batch 500");
         await company.QsAsync("guard set parts --not-empty --yes");
 
         // This key is in the first batch.
@@ -91,10 +91,8 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await page.GoAsync("/keyspaces/parts/key/row/0000");
         await keyboard.ActivateAsync($"Undo the whole change of revision {first}");
         await keyboard.ConfirmAsync("parts", "Undo the change");
-        await page.SeeAsync("Only 1,000 of 4,100 keys were undone.");
-        await keyboard.ActivateAsync("Preview what is left");
-        await keyboard.ConfirmAsync("parts", "Undo the change");
         await page.SeeAsync("Override the guard and undo");
+        Assert.Equal(Enumerable.Repeat("bad", 4_100), await ValuesAsync("parts"));
 
         await page.RunAsync("""
             const send = fetch, cut = new AbortController();
@@ -104,7 +102,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
             """);
         await keyboard.ConfirmAsync("parts", "Override the guard and undo");
         await page.SeeAsync("Outcome unknown");
-        await Eventually.TrueAsync(() => Logged("parts", "undo").Count(outcome => outcome == "Committed") == 5, "all parts", Stop);
+        await Eventually.TrueAsync(() => Logged("parts", "undo").Count(outcome => outcome == "Committed") == 1, "the undo", Stop);
         Assert.Equal(Enumerable.Repeat("good", 1_200).Append(""), await ValuesAsync("parts"));
         await page.EndAsync();
     }
@@ -215,11 +213,11 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
         await company.QsAsync($"rollout abort {name}");
     }
 
-    private async Task ImportAsync(string keyspace, int rows, string value)
+    private async Task ImportAsync(string keyspace, int rows, string value, string options = "")
     {
         var file = company.Cluster.PathOf("rows.ndjson");
         await File.WriteAllLinesAsync(file, Enumerable.Range(0, rows).Select(i => $$"""{"key":"row/{{i:0000}}","value":"{{value}}"}"""), Stop);
-        await company.QsAsync($"import {keyspace} {file}");
+        await company.QsAsync($"import {keyspace} {file}{options}");
     }
 
     private async Task<string> GetAsync(string key) => (await company.Cluster.RunAsync($"get {key}")).Trim();
