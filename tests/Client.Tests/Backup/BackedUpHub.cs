@@ -82,7 +82,9 @@ internal sealed class BackedUpHub : IDisposable
     }
 
     /// <summary>What a node makes of the backup: its state, and the position.</summary>
-    public (ChainHash State, LogPosition Position) Install(Revision at)
+    /// <param name="onPart">Gets the store after each part of a file of changes.</param>
+    /// <param name="onDone">Gets the restored store.</param>
+    public (ChainHash State, LogPosition Position) Install(Revision at, Action<NodeStore>? onPart = null, Action<NodeStore>? onDone = null)
     {
         using var store = new ReplicaStore(_directory.Sub($"installed-{++_restores}"), "hub-0");
         BackupInstaller? installer = null;
@@ -103,6 +105,7 @@ internal sealed class BackedUpHub : IDisposable
                 else
                 {
                     installer.AddChanges(part.Span, at);
+                    onPart?.Invoke(store.Store);
                 }
             }
         }
@@ -112,6 +115,7 @@ internal sealed class BackedUpHub : IDisposable
             installer!.Complete(new(5, 6), EntryApplier.SupportedFeatureLevel);
         }
 
+        onDone?.Invoke(store.Store);
         return (store.Hashes().State, store.Store.Progress.Position);
     }
 
