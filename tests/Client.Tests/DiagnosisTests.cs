@@ -32,6 +32,24 @@ public sealed class DiagnosisTests
     [Fact]
     public void A_cluster_in_order_has_no_problems() => Assert.Empty(Problems(s_healthy));
 
+    [Fact]
+    public void Old_replicas_are_named_once_the_hub_takes_bulk_transactions()
+    {
+        static ChildStatus Child(string name, string gateway) => new(NodeId.Parse(name), RegionName.Parse("eu"), gateway, new(5));
+        var leader = Hub(0, RaftRole.Leader) with { OldDownstreams = [Child("eu-0", "a:1"), Child("ap-0", "b:1"), Child("us-0", "c:1")] };
+        var upgraded = Replica("us-0") with { SupportedFeatureLevel = FeatureLevels.Supported, OldDownstreams = [Child("shop-0", "")] };
+        NodeStatus[] others = [Hub(1), Hub(2), Replica("eu-0") with { Version = "0.7.0" }, upgraded];
+
+        Assert.Empty(Problems([leader with { FeatureLevel = FeatureLevels.Baseline }, .. others]));
+        leader = leader with { FeatureLevel = FeatureLevels.BulkTransactions };
+        Assert.Collection(
+            Problems([leader, .. others]),
+            problem => Assert.Matches("^ap-0 runs version 0.7 or older. Upgrade it. .* bulk transaction", problem),
+            problem => Assert.Matches("^eu-0 runs version 0.7.0. Upgrade it. ", problem),
+            problem => Assert.Matches("^shop-0, an embedded replica that pulls from us-0, runs version 0.7 or older", problem));
+        Assert.Equal(HealthLevel.Ok, leader.GetLevel());
+    }
+
     public static TheoryData<NodeCondition> Conditions => [.. Enum.GetValues<NodeCondition>().Except([NodeCondition.Paused])];
 
     [Theory]

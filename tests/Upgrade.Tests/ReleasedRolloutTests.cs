@@ -29,6 +29,9 @@ public sealed class ReleasedRolloutTests
         await using var cluster = await ReleasedFeatureTests.StartAsync(nodes =>
         {
             build.CopyStagedData(Path.GetDirectoryName(nodes.DataOf(Hub))!);
+
+            // The roster names two replicas that are not in the recording, and the hub would wait for their versions.
+            File.Delete(Path.Combine(nodes.DataOf(Hub), "nodes"));
             return Task.CompletedTask;
         });
         await File.WriteAllTextAsync(cluster.Sub("token"), TokenOf(build), Stop);
@@ -88,7 +91,6 @@ public sealed class ReleasedRolloutTests
     }
 
     /// <summary>A secured hub needs a certificate mode first.</summary>
-    /// <remarks>The commands of <c>qs</c> would each wait for the regions that the data names.</remarks>
     private static async Task RaiseLevelAsync(ProcessCluster cluster, QuicksilverClient admin)
     {
         await using var hub = cluster.Administrator;

@@ -10,6 +10,7 @@ namespace Quicksilver.Upgrade.Tests;
 /// Goal: during a rolling upgrade every node serves, whichever builds it, its peers, the leader and the callers have. Method: a hub of
 /// three and a replica as processes of the last release, under load. After each replaced node, each node is the only gateway of a
 /// client. While one old member remains, a member of each build leads, and the programs of each build use a node of the other.
+/// <see cref="ListStages"/> adds the last step of the upgrade, and a bulk transaction after it.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class UpgradeStageTests
@@ -50,7 +51,14 @@ public sealed class UpgradeStageTests
         Assert.True(later.Term != first.Term || later.FeatureLevel == level, $"The old leader has level {later.FeatureLevel}.");
         await CheckWithLeaderAsync(mixed, old, followers[0], released: leader, upgraded: followers[1]);
         await RecordedHubTests.AwaitBaselineAsync(cluster);
-        await ReplaceAsync(isHubFirst ? [leader, Replica] : [leader]);
+        await ReplaceAsync([leader]);
+        var lists = new ListStages(mixed, old, Replica);
+        if (isHubFirst)
+        {
+            await lists.AnOldReplicaPreventsTheUpgradeAsync();
+            await ReplaceAsync([Replica]);
+            await lists.AnOldEmbeddedReplicaPreventsTheUpgradeAsync();
+        }
 
         await flags.CheckAsync("after");
         await using (var application = old.Start("application", cluster.Nodes[Replica].Gateway, "released"))
@@ -61,8 +69,14 @@ public sealed class UpgradeStageTests
 
         await QsTour.WorksAsync(args => mixed.StartQs(old, Replica, args), Load.OtherKeyspace, cluster.Nodes.Layout.Nodes.Count, Stop);
         await RecordedHubTests.AwaitBaselineAsync(cluster);
+        await lists.TheEmbeddedReplicaIsForgottenAsync();
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
+        if (isHubFirst)
+        {
+            await lists.OldProgramsHaveTheOldListOrTheNewOneAsync();
+            await lists.TheOldJobsBackupRestoresTheNewListAsync();
+        }
 
         async Task ReplaceAsync(string[] nodes)
         {

@@ -241,6 +241,7 @@ internal static class Diagnosis
         .. RestoreDiagnosis.Of(nodes),
         .. Replaced(nodes).Select(node => RestoreDiagnosis.OfReplaced(node, nodes)),
         .. Duplicates.Of(nodes),
+        .. OldReplicas.Diagnose(nodes),
         .. nodes.SelectMany(node => Of(node, nodes)).OrderBy(problem => problem.Rank).Select(problem => problem.Problem),
         .. ClockDiagnosis.Of(nodes),
         .. AccessDiagnosis.Of(nodes),

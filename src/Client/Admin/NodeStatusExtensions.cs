@@ -9,7 +9,8 @@ public static class NodeStatusExtensions
     public static HealthLevel GetLevel(this NodeStatus node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var worst = Diagnosis.OfNodes([node with { AccessEnds = null }]).Select(problem => problem.Level).DefaultIfEmpty(HealthLevel.Ok).Max();
+        var own = node with { AccessEnds = null, OldDownstreams = null };
+        var worst = Diagnosis.OfNodes([own]).Select(problem => problem.Level).DefaultIfEmpty(HealthLevel.Ok).Max();
         return worst == HealthLevel.Ok && node.Condition == NodeCondition.NoLeader ? HealthLevel.Attention : worst;
     }
 }

@@ -154,7 +154,7 @@ public sealed record NodeStatus(
 {
     // ID 24 is retired.
 
-    /// <summary>Highest feature level that a hub node's build can apply; 0 from builds that know only the first, and from other nodes.</summary>
+    /// <summary>Highest feature level that the node's build can apply; 0 from the replicas of version 0.7.</summary>
     [Id(25)]
     public int SupportedFeatureLevel { get; init; }
 
@@ -297,6 +297,10 @@ public sealed record NodeStatus(
     /// <summary>True if a hub node is not ready because the hub knows it at another address. Null from other nodes.</summary>
     [Id(160)]
     internal bool? AwaitsMove { get; init; }
+
+    /// <summary>The first of its downstream replicas that cannot apply bulk transactions, embedded ones included. Null for none.</summary>
+    [Id(161)]
+    internal ChildStatus[]? OldDownstreams { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

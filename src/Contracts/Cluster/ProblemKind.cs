@@ -50,4 +50,5 @@ internal enum ProblemKind : byte
     ShardCopiesMissing = 43,
     ShardsMoving = 44,
     ShardsBlocked = 45,
+    OldReplica = 46,
 }

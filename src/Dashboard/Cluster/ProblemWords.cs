@@ -57,6 +57,7 @@ internal sealed record ProblemWords(string Label, string Title)
             ProblemKind.ShardCopiesMissing => new("too few copies", $"Region {region} has too few copies of some shards"),
             ProblemKind.ShardsMoving => new("moving shards", $"Region {region} has an unfinished move of shards"),
             ProblemKind.ShardsBlocked => new("shards blocked", $"Node {node} cannot update its shards"),
+            ProblemKind.OldReplica => new("needs an upgrade", $"Replica {node} needs an upgrade"),
             _ => null,
         };
     }

@@ -18,6 +18,8 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
     private static readonly HubChangeAnswer NotLeading = new(HubAnswerStatus.Unavailable, "this node is not the leader");
 
+    private readonly ReplicaCensus _replicas = new(time);
+
     /// <summary>Members as they go over the wire.</summary>
     internal static HubMemberInfo[] Describe(IEnumerable<HubMember> members) =>
         [.. members.Select(member => new HubMemberInfo(member.Node, member.EndpointText))];
@@ -102,10 +104,29 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
         // Below the baseline, the hub may be unable to store the choice.
         var hasMode = !hub.RequiresTls || new AccessGate(node).ForCertificates().StoredMode is CertificateMode.All or CertificateMode.Limited;
-        var target = hasMode ? FeatureLevels.Supported : FeatureLevels.Baseline;
+        var answer = hasMode ? await CheckReplicasAsync().WaitAsync(cancellation) : Answer(NeedsMode);
+        var target = answer.Status == HubAnswerStatus.Ok ? FeatureLevels.Supported : FeatureLevels.Baseline;
         return await LevelRaiser.RaiseAsync(hub.Sequencer, node.Store.Progress.FeatureLevel, target, cancellation) is { } problem
             ? new(HubAnswerStatus.Unavailable, problem)
-            : Answer(hasMode ? null : NeedsMode);
+            : answer;
+    }
+
+    private async Task<HubChangeAnswer> CheckReplicasAsync()
+    {
+        if (node.Store.Progress.FeatureLevel >= FeatureLevels.BulkTransactions)
+        {
+            return Answer(null);
+        }
+
+        if (nodes.Current(node.Node, services)?.Grains is not { } grains)
+        {
+            return NotLeading;
+        }
+
+        var roster = await grains.GetGrain<IRosterGrain>(0).List();
+        var overview = await grains.GetGrain<IOverviewGrain>(0).LookAtNodes(_replicas.Begin(roster));
+        var status = await grains.GetGrain<IClusterGrain>(0).Status();
+        return _replicas.Judge(roster, status.Nodes, overview.Regions);
     }
 
     internal Task<HubChangeAnswer> CorrectTimeAsync(LogTime callerClock) => LeadAsync(async (membership, cancellation) =>

@@ -158,7 +158,6 @@ internal sealed class HubRole : INodeRole
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
                 : null,
             Unreached = FindUnreached().Select(port => $"{port.Node} {port.Text}").ToArray() is [_, ..] ports ? ports : null,
-            SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
             FeatureLevel = Node.Store.Progress.FeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
             Undecided = [.. Undecided().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.OpenDoubt?.Text}")],

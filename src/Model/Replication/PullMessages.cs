@@ -35,6 +35,9 @@ public sealed record OpenPullRequest(
 
     /// <summary>The <see cref="OpenPullAnswer.RestoreProof"/> that the child was given last.</summary>
     [Id(12)] internal PeerProof? RestoreProof { get; init; }
+
+    /// <summary>The highest feature level whose records the child can apply; 0 from version 0.7, and from a backup.</summary>
+    [Id(13)] internal int SupportedFeatureLevel { get; init; }
 }
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>

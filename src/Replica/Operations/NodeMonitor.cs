@@ -57,6 +57,7 @@ internal sealed class NodeMonitor(
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
                 Revocation = Revocations?.OwnAdvice, RevokedNodes = Revocations?.FindOthers(), Setup = Setup,
                 CopyProblems = _copies.Find(),
+                SupportedFeatureLevel = FeatureLevels.Supported, OldDownstreams = downstreams?.FindOld(),
                 RenewalAdvice = CertificateWatch.FindAdvice(Transport, time.GetUtcNow()),
                 CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),
                 AccessEnds = AccessEnds is [_, ..] ends ? ends : null,

@@ -80,6 +80,9 @@ internal static class ReportCheck
         Role = NodeRole.Replica, Region = region, RaftRole = RaftRole.None, Members = [], Upstreams = [], Children = [],
         ConfiguredMembers = null, CertificateKey = null, CannotForward = null, RevokedNodes = null, Setup = null, RaftEndpoint = null,
         AwaitsMove = null,
+        OldDownstreams = node.OldDownstreams?
+            .Where(child => child is not null && NodeId.TryParse(child.Node.Value, out _) && RegionName.TryParse(child.Region.Value, out _))
+            .Take(OldReplicas.MaxListed).Select(child => child with { Gateway = Clean(child.Gateway, MaxGatewayLength) }).ToArray(),
         Unreached = null, Invited = null, Revocation = node.Revocation is { } advice ? Clean(advice, MaxTextLength) : null,
         Gateway = Clean(node.Gateway, MaxGatewayLength), State = Clean(node.State, MaxTextLength), Version = Clean(node.Version, MaxStateLength),
         Path = [.. (node.Path ?? []).Where(source => NodeId.TryParse(source.Value, out _)).Take(MaxNames)],

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
@@ -25,8 +26,15 @@ internal sealed class Downstreams : IDisposable
 
     public SnapshotSource Snapshots { get; }
 
-    public ChildStatus[] Status =>
-        [.. Log.Children.Select(child => new ChildStatus(child.Node, child.Region, child.Gateway, child.Applied))];
+    public ChildStatus[] Status => [.. Log.Children.Select(StatusOf)];
+
+    /// <summary>See <see cref="NodeStatus.OldDownstreams"/>. A backup job only copies records, so its version does not matter.</summary>
+    public ChildStatus[]? FindOld() => Log.Children
+        .Where(child => child.SupportedFeatureLevel < FeatureLevels.BulkTransactions)
+        .Where(child => (child.Region, child.Gateway) != (StateCopy.Region, ""))
+        .Take(OldReplicas.MaxListed).Select(StatusOf).ToArray() is [_, ..] old ? old : null;
+
+    private static ChildStatus StatusOf(PullChild child) => new(child.Node, child.Region, child.Gateway, child.Applied);
 
     /// <summary>What they still need of the change log. A node that pulls already has its snapshot.</summary>
     public List<RetentionHold> FindHolds()

@@ -14,7 +14,7 @@ internal sealed class GrainLogSource(LinkSession session, RestoreProofs? restore
 
     public async ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation)
     {
-        var proven = request with { RestoreProof = restores?.Newest };
+        var proven = request with { RestoreProof = restores?.Newest, SupportedFeatureLevel = FeatureLevels.Supported };
         var answer = await _grain.Open(proven).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
         restores?.Hear(answer, request.Newest);
         return answer;

@@ -31,7 +31,11 @@ public sealed record LogSourceOptions
 }
 
 /// <summary>A child with an open session.</summary>
-public sealed record PullChild(NodeId Node, RegionName Region, string Gateway, Revision Applied);
+public sealed record PullChild(NodeId Node, RegionName Region, string Gateway, Revision Applied)
+{
+    /// <inheritdoc cref="OpenPullRequest.SupportedFeatureLevel"/>
+    internal int SupportedFeatureLevel { get; init; }
+}
 
 /// <summary>
 /// Serves this node's change log to children. Every record is checked against the chain before it leaves; a damaged one ends

@@ -147,7 +147,10 @@ internal sealed class PullServer(
                 else
                 {
                     session = ++_lastSession;
-                    var child = new PullChild(request.Child, request.Region, request.Gateway, request.Position.Revision);
+                    var child = new PullChild(request.Child, request.Region, request.Gateway, request.Position.Revision)
+                    {
+                        SupportedFeatureLevel = request.SupportedFeatureLevel,
+                    };
                     if (_sessions.TryGetValue(request.Child, out var before))
                     {
                         _byId.Remove(before.Id);

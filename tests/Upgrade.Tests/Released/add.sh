@@ -58,6 +58,12 @@ qs put shop large/second --file "$features/large.bin"
 qs flag segment shop testers --where targetingKey=ada
 qs flag target shop sale --segment testers
 
+# A bulk transaction, which is in the log of the backup too.
+qs keyspace create list
+qs put list k1 old
+seq -f '{"key":"k%.0f","value":"new"}' 10001 >"$work/list.ndjson"
+qs import list "$work/list.ndjson"
+
 # The region has one node, which has stubs only if it is cache-only.
 qs region shard set us --owners us-0 --copies 1 --cache-only
 qs backup "$features/backup"

@@ -9,7 +9,7 @@ here=$PWD
 root=$(cd ../../.. && pwd)
 cache=$root/artifacts/released
 packages=${NUGET_PACKAGES:-$HOME/.nuget/packages}
-recipe=$(cat build.sh ../Application.cs | sha256sum)
+recipe=$(cat build.sh ../Application.cs ListReader.cs | sha256sum)
 
 # Outside of the repository, whose settings must not reach the build.
 work=$(mktemp -d)
@@ -26,12 +26,22 @@ is_built() {
 
 add_application() {
     mkdir application
-    cp "$here/../Application.cs" application/
-    echo 'System.Console.Write(await Quicksilver.Upgrade.Tests.Application.RunAsync(args[0], args[1], default));' >application/Main.cs
+    cp "$here/../Application.cs" "$here/ListReader.cs" application/
+    cat >application/Main.cs <<'END'
+using Quicksilver.Upgrade.Tests;
+
+if (args is ["follow", var gateway, var keyspace, .. var data])
+{
+    await ListReader.RunAsync(gateway, keyspace, data.FirstOrDefault());
+    return;
+}
+
+Console.Write(await Application.RunAsync(args[0], args[1], default));
+END
     cat >application/application.csproj <<'END'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup><OutputType>Exe</OutputType></PropertyGroup>
-  <ItemGroup><ProjectReference Include="../src/Client/Quicksilver.Client.csproj" /></ItemGroup>
+  <ItemGroup><ProjectReference Include="../src/Replica/Quicksilver.Replica.csproj" /></ItemGroup>
 </Project>
 END
 }
