@@ -121,7 +121,14 @@ public enum VersionOutcome
 public sealed record UndeleteResult(
     [property: Id(0)] Revision DeletedAt,
     [property: Id(1)] long Keys,
-    [property: Id(2)] long ExistingKeys);
+    [property: Id(2)] long ExistingKeys)
+{
+    /// <summary>How many transactions have put the keys back. It is more than one only if they do not fit one revision.</summary>
+    [Id(3)] public long Transactions { get; init; }
+
+    /// <summary>False if tables, settings or flags may have served only a part of the keys, as below feature level 10.</summary>
+    [Id(4)] public bool IsAtomicForTables { get; init; }
+}
 
 /// <summary>One page of the versions of a key, the newest first.</summary>
 /// <param name="Next">Pass it to get the next page; null after the last one.</param>

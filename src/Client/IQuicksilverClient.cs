@@ -133,7 +133,9 @@ public interface ICatalog
 
     /// <summary>
     /// Brings back the keys of the keyspace that was last deleted under a name, within the retention of the hub. It creates the keyspace if it does not exist, overwrites
-    /// no key, and uses many transactions: if it fails, call it again for the rest. Fails with TooOld if the hub no longer has the keyspace, and with AccessDenied for a
+    /// no key, and writes one revision, or batches if the keys exceed a bulk transaction. Tables, settings and flags wait until it is
+    /// complete: if it fails, call it again for the rest.
+    /// Fails with TooOld if the hub no longer has the keyspace, and with AccessDenied for a
     /// principal that may not both maintain the cluster and read the keyspace.
     /// </summary>
     /// <param name="into">The keyspace that gets the keys; null for one of the same name.</param>

@@ -59,27 +59,12 @@ internal static class PlanGuards
         var violations = new List<string>();
         foreach (var step in plan.Writes)
         {
-            if (step.Value is { } value && Check(rule, value, step.Stored) is { } breach)
+            if (step.Value is { } value && StoredGuards.Judge(rule, value, step.Stored?.Length) is { } breach)
             {
                 violations.Add($"the guard '{GuardRule.WordOf(breach.Kind)}' rejects '{step.Key}': its value {breach.Text}.");
             }
         }
 
         return violations;
-    }
-
-    private static GuardBreach? Check(GuardRule rule, byte[] value, Entry? stored)
-    {
-        // If the work is not enough there is no answer, and the hub gives one.
-        var work = Limits.MaxGuardWork;
-        var breach = value.Length > Limits.MaxValueBytes ? rule.JudgeLarge() : rule.Judge(value, ref work);
-        if (breach is not null && work >= 0)
-        {
-            return breach;
-        }
-
-        return stored is not null && rule.IsTooMuch(stored.Length, value.Length)
-            ? new(GuardKind.SizeChange, $"has {value.Length} bytes, and had {stored.Length}")
-            : null;
     }
 }

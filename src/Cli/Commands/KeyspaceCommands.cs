@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
@@ -6,7 +7,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs keyspace create|update|list|delete|undelete</c></summary>
+/// <summary><c>qs keyspace create|update|list|delete|undelete|accept-load</c></summary>
 internal static class KeyspaceCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -50,6 +51,12 @@ internal static class KeyspaceCommands
                 "undelete", Needs.Write, "Restores a deleted keyspace from the change log; overwrites no key",
                 "qs keyspace undelete flags") { name, into },
             (parsed, run) => UndeleteAsync(run, parsed.GetRequiredValue(name), parsed.GetValue(into))));
+        var prefix = new Option<string>("--prefix") { Description = "The prefix that was being loaded", DefaultValueFactory = _ => "" };
+        keyspace.Subcommands.Add(add(
+            new Verb(
+                "accept-load", Needs.Write, "Lets tables, settings and flags have the keys of an unfinished import, apply or undelete",
+                "qs keyspace accept-load flags") { name, prefix },
+            (parsed, run) => AcceptLoadAsync(run, parsed.GetRequiredValue(name), parsed.GetRequiredValue(prefix))));
         keyspace.Subcommands.Add(add(new Verb(
             "list", Needs.Read, "Lists all keyspaces in name order", "qs keyspace list"), (_, run) => ListAsync(run)));
         keyspace.Subcommands.Add(SizeCommand.Build(add));
@@ -60,6 +67,12 @@ internal static class KeyspaceCommands
     {
         var result = await run.Client.Catalog.UndeleteAsync(name, into, new KeyProgress(run.Errors), run.Cancellation);
         run.StagedWrites.Add(into ?? name, []);
+        if (!result.IsAtomicForTables && result.Keys > 0)
+        {
+            run.Warn("tables, settings and flags may have lacked keys until now. They wait for an undelete only from feature level 10 "
+                + "on, and if the caller may write the whole keyspace.");
+        }
+
         if (run.Json)
         {
             run.WriteJson(json =>
@@ -67,17 +80,27 @@ internal static class KeyspaceCommands
                 json.WriteNumber("deletedAt", result.DeletedAt.Value);
                 json.WriteNumber("keys", result.Keys);
                 json.WriteNumber("existingKeys", result.ExistingKeys);
+                json.WriteNumber("transactions", result.Transactions);
             });
         }
         else
         {
             var kept = result.ExistingKeys > 0 ? $" Left {English.Count(result.ExistingKeys, "existing key")} unchanged." : "";
+            var batches = result.Transactions > 1 ? $" They did not fit one revision, and took {result.Transactions}." : "";
             run.WriteLine(
                 $"Restored {English.Count(result.Keys, "key")} to keyspace '{into ?? name}' "
-                    + $"from before the deletion at revision {result.DeletedAt}.{kept}");
+                    + $"from before the deletion at revision {result.DeletedAt}.{batches}{kept}");
         }
 
         return ExitCodes.Ok;
+    }
+
+    private static async Task<int> AcceptLoadAsync(Invocation run, string name, string prefix)
+    {
+        var result = await LoadMark.RemoveAllAsync(run.Client.Keyspace(name), Encoding.UTF8.GetBytes(prefix), run.Cancellation);
+        var what = prefix.Length == 0 ? $"keyspace {name}" : $"that prefix of keyspace {name}";
+        var others = prefix.Length == 0 ? "; for the load of a prefix, add --prefix" : "";
+        return run.Report(result, $"accepted the load of {what}", $"{what} has no unfinished load{others}");
     }
 
     /// <summary>A line for each 100,000 keys.</summary>

@@ -5,15 +5,20 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// Copies the rows that the hub has kept of a deleted keyspace into one that exists, with ordinary transactions. It overwrites no key, so a run that was interrupted
-/// can be repeated.
+/// Copies the rows that the hub has kept of a deleted keyspace into one that exists: at one revision if they fit, and else in batches.
+/// It overwrites no key, so a run that was interrupted can be repeated.
 /// </summary>
 internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName name, KeyspaceName into)
 {
+    /// <summary>Of one transaction, whose keys other writers create meanwhile.</summary>
+    private const int MaxAttempts = 10;
+
     private static readonly ReadOptions s_existing = ReadOptions.Linearizable with { WithLargeValues = false };
 
     private readonly IKeyspace _target = client.Keyspace(into.Value);
     private Revision? _deletedAt;
+    private long _restored;
+    private long _existing;
 
     /// <param name="Large">Null for a value that is in the row.</param>
     private sealed record OldRow(Key Key, byte[] Value, byte[] Metadata, LogTime ExpiresAt, ValueReference? Large);
@@ -21,30 +26,47 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
     public async ValueTask<UndeleteResult> RunAsync(IProgress<long>? progress, CancellationToken cancellation)
     {
         var (catalog, _) = await ReadAsync([], limit: 0, cancellation).ConfigureAwait(false);
-        if (await client.Catalog.FindAsync(into.Value, ReadOptions.Linearizable, cancellation).ConfigureAwait(false) is null)
+
+        // Below feature level 10 readers see the empty keyspace, so it is created as late as possible.
+        var (rows, hasMore) = await ReadAsync([], Limits.MaxKeysPerRead, cancellation).ConfigureAwait(false);
+        var mark = new LoadMark(_target, default, LoadKind.Undelete);
+        var isNew = await client.Catalog.FindAsync(into.Value, ReadOptions.Linearizable, cancellation).ConfigureAwait(false) is null;
+        if (isNew)
         {
-            await client.Catalog.CreateAsync(into.Value, ReadSettings(catalog[0].Value), cancellation).ConfigureAwait(false);
+            await mark.CreateKeyspaceAsync(new(client), ReadSettings(catalog[0].Value), cancellation).ConfigureAwait(false);
         }
 
-        var (restored, existing) = (0L, 0L);
-        for (byte[] start = []; ;)
+        var settings = new ListSettings
         {
-            // A page fits a transaction: it ends after the row that reaches a megabyte.
-            var (rows, hasMore) = await ReadAsync(start, Limits.MaxConditions, cancellation).ConfigureAwait(false);
-            foreach (var part in rows.Where(row => row.Large is not null).Chunk(1).Append([.. rows.Where(row => row.Large is null)]))
+            IfTooLarge = BatchReason.FirstLoad, BatchRows = Limits.MaxConditions, WritesEarly = true, Commit = CommitAbsentAsync,
+            BeforeBatches = () => mark.BeginAsync(cancellation),
+        };
+        var list = new ListWriter(_target, settings, cancellation);
+        await using var closing = list.ConfigureAwait(false);
+        try
+        {
+            for (var done = 0L; ;)
             {
-                var (put, found) = await PutAsync(part, cancellation).ConfigureAwait(false);
-                (restored, existing) = (restored + put, existing + found);
+                await AddAsync(list, rows, cancellation).ConfigureAwait(false);
+                progress?.Report(done += rows.Count);
+                if (!hasMore)
+                {
+                    break;
+                }
+
+                (rows, hasMore) = await ReadAsync([.. rows[^1].Key.Span, 0], Limits.MaxKeysPerRead, cancellation).ConfigureAwait(false);
             }
 
-            progress?.Report(restored + existing);
-            if (!hasMore)
-            {
-                return new(_deletedAt!.Value, restored, existing);
-            }
-
-            start = [.. rows[^1].Key.Span, 0];
+            await list.WriteAsync().ConfigureAwait(false);
         }
+        catch (Exception e) when ((list.Written > 0 || mark.IsMarked) && e is QuicksilverException or OperationCanceledException)
+        {
+            throw list.Interrupted(e, "undelete", mark.Advice ?? "Run it again for the rest.");
+        }
+
+        var isWhole = mark.IsMarked || (!isNew && list.Transactions <= 1);
+        await mark.EndAsync(cancellation).ConfigureAwait(false);
+        return new(_deletedAt!.Value, _restored, _existing) { Transactions = list.Transactions, IsAtomicForTables = isWhole };
     }
 
     private static KeyspaceSettings ReadSettings(byte[] bytes)
@@ -53,30 +75,58 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
         return KeyspaceSettingsFormat.Read(ref reader);
     }
 
-    private async ValueTask<(int Put, int Existing)> PutAsync(OldRow[] rows, CancellationToken cancellation)
+    private async Task AddAsync(ListWriter list, List<OldRow> rows, CancellationToken cancellation)
     {
-        while (rows.Length > 0)
+        foreach (var row in await KeepAbsentAsync(rows, row => row.Key, cancellation).ConfigureAwait(false))
         {
-            var present = await _target.GetManyAsync([.. rows.Select(row => row.Key)], s_existing, cancellation).ConfigureAwait(false);
-            var mutations = new List<Mutation>();
-            foreach (var row in rows.Where((_, i) => present[i] is null))
+            DateTimeOffset? expires = row.ExpiresAt == LogTime.None ? null : DateTimeOffset.FromUnixTimeMilliseconds(row.ExpiresAt.Value);
+            if (!(expires <= client.Requests.Time.GetUtcNow()))
             {
-                TimeSpan? left = row.ExpiresAt == LogTime.None ? null : TimeSpan.FromMilliseconds(row.ExpiresAt.Value - client.Requests.Time.GetUtcNow().ToUnixTimeMilliseconds());
-                if (!(left <= TimeSpan.Zero))
-                {
-                    mutations.Add(Mutation.Put(row.Key, row.Large is { } large ? await ReadValueAsync(row.Key, large, cancellation).ConfigureAwait(false) : row.Value, row.Metadata, left));
-                }
+                var value = row.Large is { } large ? await ReadValueAsync(row.Key, large, cancellation).ConfigureAwait(false) : row.Value;
+                await list.AddAsync(new(Mutation.Put(row.Key, value, row.Metadata)) { IfRevision = Revision.None, Expires = expires })
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Counts the others as existing.</summary>
+    private async Task<List<T>> KeepAbsentAsync<T>(IEnumerable<T> items, Func<T, Key> keyOf, CancellationToken cancellation)
+    {
+        var absent = new List<T>();
+        foreach (var page in items.Chunk(Limits.MaxKeysPerRead))
+        {
+            var present = await _target.GetManyAsync([.. page.Select(keyOf)], s_existing, cancellation).ConfigureAwait(false);
+            absent.AddRange(page.Where((_, i) => present[i] is null));
+            Interlocked.Add(ref _existing, present.Count(entry => entry is not null));
+        }
+
+        return absent;
+    }
+
+    /// <summary>Leaves out the keys that another writer has created since they were read.</summary>
+    private async ValueTask<CommitResult> CommitAbsentAsync(
+        IReadOnlyCollection<Condition> conditions, IReadOnlyCollection<Mutation> puts, WriteOptions options, CancellationToken cancellation)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var result = await _target.CommitAsync(conditions, puts, options, cancellation).ConfigureAwait(false);
+            if (result.Status != CommitStatus.ConditionFailed)
+            {
+                Interlocked.Add(ref _restored, puts.Count);
+                return result;
             }
 
-            if (mutations.Count == 0
-                || (await _target.CommitAsync([.. mutations.Select(put => Condition.Absent(put.Key))], mutations, cancellation: cancellation)
-                    .ConfigureAwait(false)).Status != CommitStatus.ConditionFailed)
+            puts = await KeepAbsentAsync(puts, put => put.Key, cancellation).ConfigureAwait(false);
+            conditions = [.. puts.Select(put => Condition.Absent(put.Key))];
+            if (puts.Count == 0)
             {
-                return (mutations.Count, present.Count(entry => entry is not null));
+                return result with { Status = CommitStatus.Unchanged };
             }
         }
 
-        return default;
+        throw new QuicksilverException(
+            QuicksilverErrorCode.Overloaded, $"Other writers keep creating the same keys in keyspace '{into}'. Stop them, and run it again.",
+            WriteOutcome.NotCommitted);
     }
 
     private async ValueTask<byte[]> ReadValueAsync(Key key, ValueReference reference, CancellationToken cancellation)
