@@ -31,6 +31,7 @@ internal sealed class HubSimulation
     private readonly SimulatedNetwork _network;
     private readonly History _history = new();
     private readonly List<SimulatedClient> _clients = [];
+    private readonly SimulatedLists? _lists;
     private bool _isHealed;
 
     private HubSimulation(int seed, string path, Plant plant, TextWriter? text)
@@ -54,6 +55,8 @@ internal sealed class HubSimulation
         {
             _clients.Add(new(i, _simulator, _network, _raft, _history, Keyspace, OperationsOfClient, plant));
         }
+
+        _lists = seed < Replay.FirstBulkSeed ? null : new(_simulator, _network, _raft, _history, Crash, plant);
     }
 
     /// <param name="text">Gets the trace as text; null for none.</param>
@@ -82,6 +85,7 @@ internal sealed class HubSimulation
         Form();
         _raft.Elect();
         _clients.ForEach(client => client.Start());
+        _lists?.Start();
         _simulator.After(_simulator.Between(100, 4_000), "fault", Strike);
         _simulator.Run(MaxEvents);
     }
@@ -92,10 +96,23 @@ internal sealed class HubSimulation
         var form = new ByteWriter();
         CommandWriter.WriteFormCluster(form, default, new(1, 2), new(3, 4));
         var begin = new LogTime(_raft.Members[0].WallClock.GetUtcNow().ToUnixTimeMilliseconds());
-        foreach (var (number, command) in new[] { (1UL, form.ToArray()), (2UL, new Commands(begin).Create("flags").ToArray()) })
+        var commands = new Commands(begin);
+        List<byte[]> first = [form.ToArray(), commands.Create("flags").ToArray()];
+        if (_lists is not null)
+        {
+            first.Add(commands.Create(SimulatedLists.Name).ToArray());
+            for (var level = 1; level <= FeatureLevels.BulkTransactions; level++)
+            {
+                var raise = new ByteWriter();
+                CommandWriter.WriteRaiseFeatureLevel(raise, default, level);
+                first.Add(raise.ToArray());
+            }
+        }
+
+        foreach (var (index, command) in first.Index())
         {
             var entry = new ByteWriter();
-            EntryFormat.WriteHeader(entry, new(new(0, number), begin, default, ChainHash.Empty), 1);
+            EntryFormat.WriteHeader(entry, new(new(0, (ulong)index + 1), begin, default, ChainHash.Empty), 1);
             EntryFormat.WriteCommand(entry, default, command);
             _raft.Begin(entry.ToArray());
         }
@@ -103,7 +120,7 @@ internal sealed class HubSimulation
 
     private void Strike()
     {
-        if (_clients.TrueForAll(client => client.IsDone))
+        if (_clients.TrueForAll(client => client.IsDone) && _lists?.IsDone != false)
         {
             Heal();
             return;
@@ -219,7 +236,7 @@ internal sealed class HubSimulation
 
             wrong.AddRange(_raft.Members.Where(member => member.OpenSubmissions > 0).Select(member => $"{member.Node} has {member.OpenSubmissions} submissions without an answer"));
             wrong.AddRange(Linearizability.Check(_history.Operations).Where(key => key.Verdict != Verdict.Linearizable).Select(key => $"{key.Key} is {key.Verdict} after {key.Longest} operations"));
-            return wrong;
+            return [.. wrong, .. _lists?.Check() ?? []];
         }
         finally
         {

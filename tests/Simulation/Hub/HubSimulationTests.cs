@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quicksilver.Testing;
+using Quicksilver.Testing.Checkers;
 
 namespace Quicksilver.Simulation.Hub;
 
@@ -17,7 +18,20 @@ public sealed class HubSimulationTests
     [Fact(Explicit = true)]
     public async Task Many_histories_keep_every_promise() => await RunAsync(1_000, 1_000 * Soak.Rounds(20));
 
-    private static async Task RunAsync(int first, int count)
+    [Fact]
+    public async Task Histories_with_bulk_transactions_keep_every_promise() => await RunAsync(Replay.FirstBulkSeed, 30, BulkEvents);
+
+    [Fact(Explicit = true)]
+    public async Task Many_histories_with_bulk_transactions_keep_every_promise() =>
+        await RunAsync(Replay.FirstBulkSeed + 1_000, 250 * Soak.Rounds(20), BulkEvents);
+
+    private static string[] BulkEvents =>
+    [
+        "bulk Committed", "bulk ConditionFailed", "bulk UploadAgain", "bulk Unknown", "sweep Committed",
+        .. SimulatedLists.Victims.SelectMany(victim => Enum.GetValues<JobStage>().Select(stage => $"{victim} killed {stage}")),
+    ];
+
+    private static async Task RunAsync(int first, int count, params string[] alsoExpected)
     {
         var counts = new ConcurrentDictionary<string, int>();
         await Parallel.ForEachAsync(Enumerable.Range(first, count), Stop, (seed, _) =>
@@ -37,7 +51,7 @@ public sealed class HubSimulationTests
         {
             "outcome Committed", "outcome ConditionFailed", "outcome Unknown", "outcome Unavailable", "outcome Overloaded", "outcome Expired", "outcome OperationIdReused",
             "end Committed", "end ConditionFailed", "end unknown", "end read", "entries kept", "entries lost",
-        })
+        }.Concat(alsoExpected))
         {
             Assert.True(counts.GetValueOrDefault(what) > 0, $"'{what}' did not happen in {count} histories.");
         }
@@ -58,6 +72,13 @@ public sealed class HubSimulationTests
         Assert.True(found > 0, $"{(Plant)plant} was not found by the seeds from {first} on.");
         TestContext.Current.TestOutputHelper?.WriteLine($"{(Plant)plant} was found by seed {found}.");
     }
+
+    [Theory]
+    [InlineData((int)Plant.WritesBatches, ListChecks.Mixture)]
+    [InlineData((int)Plant.DeniesSentCommit, ListChecks.Outcome)]
+    public void A_planted_bug_of_a_job_is_found_within_fifty_histories(int plant, string check) => Assert.Contains(
+        Enumerable.Range(Replay.FirstBulkSeed, 50).SelectMany(seed => Run(seed, (Plant)plant).Wrong),
+        wrong => wrong.StartsWith(check, StringComparison.Ordinal));
 
     /// <summary>Replays a seed with everything that happens in it.</summary>
     [Fact(Explicit = true)]

@@ -19,4 +19,10 @@ internal enum Plant
 
     /// <summary>A member lets the second copy of a call in.</summary>
     LetsCopiesIn = 5,
+
+    /// <summary>A job sends the parts of its list as ordinary transactions.</summary>
+    WritesBatches = 6,
+
+    /// <summary>A job that has sent its commit and has no answer says that the list is unchanged.</summary>
+    DeniesSentCommit = 7,
 }

@@ -14,6 +14,8 @@ internal sealed class History
 
     public List<AcknowledgedWrite> Acknowledged { get; } = [];
 
+    public List<ListWrite> ListWrites { get; } = [];
+
     /// <summary>Writes that a client was told did not happen, and will not.</summary>
     public List<OperationId> Denied { get; } = [];
 

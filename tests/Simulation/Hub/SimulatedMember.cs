@@ -57,6 +57,9 @@ internal sealed class SimulatedMember : IDisposable
     /// <summary>Applies slowly.</summary>
     public bool IsSlow { get; set; }
 
+    /// <summary>Called after each entry that it has applied.</summary>
+    public Action OnApplied { get; set; } = () => { };
+
     public LogTime LogTime => _clock.Now;
 
     public int OpenSubmissions => _open.Count;
@@ -190,6 +193,7 @@ internal sealed class SimulatedMember : IDisposable
             {
                 _simulator.Note($"{Node} applied {_applied}: {string.Join(' ', applied.Outcomes.Select(outcome => $"{outcome.Kind} {outcome.Revision}"))}");
                 _pump.OnApplied(applied.Proposal, applied.Outcomes);
+                OnApplied();
             }
         }
 

@@ -10,6 +10,9 @@ internal static class Replay
     /// <summary>Before the hash of all that happened, in the output of a test that tells a history.</summary>
     public const string HashLine = "trace hash ";
 
+    /// <summary>From this seed on, the histories of a hub and of a sharded region also have bulk transactions.</summary>
+    public const int FirstBulkSeed = 1_000_000;
+
     /// <summary>The seed that was asked for, or 1.</summary>
     public static int Seed => int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
 

@@ -15,7 +15,7 @@ public sealed class ReplayTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task A_seed_is_the_same_history_in_two_processes() => CompareAsync(7);
+    public Task A_seed_is_the_same_history_in_two_processes() => CompareAsync(Replay.FirstBulkSeed + 7);
 
     [Fact(Explicit = true)]
     public async Task Many_seeds_are_the_same_histories_in_two_processes()

@@ -13,4 +13,7 @@ internal enum Plant
 
     /// <summary>A node forgets the values that it has before it receives a snapshot.</summary>
     SnapshotDropsValues = 3,
+
+    /// <summary>A job sends the parts of a bulk transaction as ordinary transactions.</summary>
+    WritesBatches = 4,
 }

@@ -35,11 +35,15 @@ internal sealed class ShardSimulation : IDisposable
     // The backup, and the keys that were written since.
     private (SimulatedHub.Backup State, List<string> Lost)? _backup;
 
-    private ShardSimulation(Simulator simulator, Plant plant)
+    // Null in a history without bulk transactions.
+    private readonly SimulatedUpload? _upload;
+
+    private ShardSimulation(Simulator simulator, Plant plant, bool hasBulk)
     {
         (_simulator, _plant) = (simulator, plant);
         _region = new(new VirtualClock(simulator)) { IsSingleThreaded = true };
         _checker = new(_region);
+        _upload = hasBulk ? new(simulator, _region.Hub, Keys, plant) : null;
     }
 
     private Random Random => _simulator.Random;
@@ -51,7 +55,7 @@ internal sealed class ShardSimulation : IDisposable
     public static ShardOutcome Run(int seed, Plant plant = Plant.None, TextWriter? text = null)
     {
         var trace = new Trace(text);
-        using var simulation = new ShardSimulation(new(seed, trace), plant);
+        using var simulation = new ShardSimulation(new(seed, trace), plant, hasBulk: seed >= Replay.FirstBulkSeed);
         try
         {
             simulation.Run();
@@ -76,6 +80,11 @@ internal sealed class ShardSimulation : IDisposable
                 Interleave();
                 return Task.CompletedTask;
             };
+        }
+
+        if (_upload is not null)
+        {
+            Hub.AllowBulk();
         }
 
         Array.ForEach(Keys, Write);
@@ -130,6 +139,9 @@ internal sealed class ShardSimulation : IDisposable
         var node = Pick(_region.Nodes);
         switch (Random.Next(100))
         {
+            case < 16 when _upload is not null:
+                Note(_upload.Step(), $"{Hub.Position.Revision}");
+                break;
             case < 20:
                 Write(Pick(Keys));
                 break;
@@ -435,6 +447,7 @@ internal sealed class ShardSimulation : IDisposable
     private void Note(string what, string details = "")
     {
         Count(what);
+        Count($"{what} during an upload", _upload?.IsOpen == true ? 1 : 0);
         _simulator.Note($"{what} {details}");
     }
 

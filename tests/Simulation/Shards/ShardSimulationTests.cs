@@ -14,7 +14,21 @@ public sealed class ShardSimulationTests
     [Fact(Explicit = true)]
     public void Many_histories_of_a_sharded_region_keep_every_promise() => Run(1_000, 25 * Soak.Rounds(20));
 
-    private static void Run(int first, int count)
+    [Fact]
+    public void Histories_with_bulk_transactions_keep_every_promise() => Run(Replay.FirstBulkSeed, 4, BulkEvents);
+
+    [Fact(Explicit = true)]
+    public void Many_histories_with_bulk_transactions_keep_every_promise() =>
+        Run(Replay.FirstBulkSeed + 1_000, 25 * Soak.Rounds(20), BulkEvents);
+
+    private static string[] BulkEvents =>
+    [
+        "bulk commit", "bulk commit without its parts", "job killed", "sweep", "restart during an upload", "truncation during an upload",
+        "snapshot of the hub during an upload", "restore during an upload", "read Ok during an upload", "value from the log",
+    ];
+
+    /// <param name="events">What must happen; null for what a history without bulk transactions has.</param>
+    private static void Run(int first, int count, string[]? events = null)
     {
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);
         foreach (var seed in Enumerable.Range(first, count))
@@ -36,7 +50,8 @@ public sealed class ShardSimulationTests
             "read Ok", "read NotYet", "read ValueUnavailable", "value from a cache", "value from an owner", "value from the log", "value from the upstream",
             "move ended", "snapshot of the hub", "snapshot of a peer", "restore", "restart", "interleaving", "value owed in an outage",
         ];
-        Assert.All(expected, what => Assert.True(counts.GetValueOrDefault(what) > 0, $"'{what}' did not happen in {count} histories."));
+        Assert.All(
+            events ?? expected, what => Assert.True(counts.GetValueOrDefault(what) > 0, $"'{what}' did not happen in {count} histories."));
     }
 
     /// <param name="check">One that a reader would notice.</param>
@@ -45,6 +60,7 @@ public sealed class ShardSimulationTests
     [InlineData((int)Plant.MatchesByRevision, ShardChecker.Value, 8)]
     [InlineData((int)Plant.MovesInOneStep, ShardChecker.Served, 1)]
     [InlineData((int)Plant.SnapshotDropsValues, ShardChecker.Served, 4)]
+    [InlineData((int)Plant.WritesBatches, ShardChecker.Value, Replay.FirstBulkSeed)]
     public void A_planted_bug_is_found_within_a_hundred_histories(int plant, string check, int first)
     {
         var found = Enumerable.Range(first, 100).FirstOrDefault(seed => ShardSimulation.Run(seed, (Plant)plant).Wrong.Any(wrong => wrong.StartsWith(check, StringComparison.Ordinal)));

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Replication;
+using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
@@ -49,7 +51,43 @@ internal sealed class SimulatedHub : IDisposable
     public ImmutableSortedDictionary<string, Row> TruthAt(LogPosition position) => _truth[position.History][(int)position.Revision.Value];
 
     /// <summary>Writes a value that no other write has, and returns it.</summary>
-    public string Put(string key, int bytes = 100) => Put(key, $"{key}={++_values}".PadRight(bytes, '.'));
+    public string Put(string key, int bytes = 100) => Put(key, NewValue(key, bytes));
+
+    public string NewValue(string key, int bytes) => $"{key}={++_values}".PadRight(bytes, '.');
+
+    public void AllowBulk() => _hub.RaiseTo(FeatureLevels.BulkTransactions);
+
+    /// <summary>A part changes no row.</summary>
+    public void Send(Upload upload, int part, bool asBatch) =>
+        Commit(asBatch ? upload.Batch(part, _hub.Commands.NextId()) : upload.Part(part, _hub.Commands.NextId()), rows => rows);
+
+    /// <summary>False if a part was lost, by a sweep or a restore.</summary>
+    public bool Commit(Upload upload)
+    {
+        var outcome = _hub.ApplyOne(upload.Commit(_hub.Commands.NextId()));
+        if (outcome.Kind == CommitKind.UploadAgain)
+        {
+            return false;
+        }
+
+        Record(outcome, before => upload.Changes.Aggregate(before, (rows, change) => change.Kind == MutationKind.Delete
+            ? rows.Remove($"{change.Key}")
+            : rows.SetItem(
+                $"{change.Key}", new($"{change.Key}", RowState.Found, outcome.Revision, Encoding.UTF8.GetString(change.Value.Span)))));
+        return true;
+    }
+
+    /// <summary>Deletes all uploads, as if their grace had passed.</summary>
+    public void Sweep()
+    {
+        var clock = new FakeTimeProvider();
+        var uploads = new AbandonedUploads(clock);
+        using var view = Store.AcquireView();
+        uploads.Find(view, CancellationToken.None);
+        clock.Advance(ValueSweeper.Grace);
+        uploads.Find(view, CancellationToken.None)
+            .ForEach(one => Commit(_hub.Commands.Transaction(one.Keyspace, [.. one.Deletes]), rows => rows));
+    }
 
     public string Put(string key, string value)
     {
@@ -66,8 +104,10 @@ internal sealed class SimulatedHub : IDisposable
         Commit(row is null ? _hub.Commands.Delete(Regions, SimulatedRegion.Name.Value) : _hub.Commands.Put(Regions, SimulatedRegion.Name.Value, row), rows => rows);
 
     private void Commit(ReadOnlyMemory<byte> command, Func<ImmutableSortedDictionary<string, Row>, ImmutableSortedDictionary<string, Row>> change)
+        => Record(_hub.ApplyOne(command), change);
+
+    private void Record(CommitOutcome outcome, Func<ImmutableSortedDictionary<string, Row>, ImmutableSortedDictionary<string, Row>> change)
     {
-        var outcome = _hub.ApplyOne(command);
         Assert.True(outcome.IsSuccess, $"The hub has answered {outcome.Kind}.");
         var states = _truth[Position.History];
         if (states.Count == Position.Revision.Value)

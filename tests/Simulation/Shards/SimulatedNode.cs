@@ -127,7 +127,7 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         IsUp = true;
     }
 
-    /// <summary>The keys of <c>flags</c> whose rows are stubs, or those whose rows are not.</summary>
+    /// <summary>The keys of <c>flags</c> whose rows are stubs, or those whose rows are not, without the rows of uploads.</summary>
     public List<string> Keys(bool stubs)
     {
         var keys = new List<string>();
@@ -135,7 +135,7 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         using var rows = view.OpenRows(HubStore.Flags);
         for (var more = rows.Seek([]); more; more = rows.Next())
         {
-            if (rows.Row.IsStub == stubs)
+            if (rows.Row.IsStub == stubs && (stubs || !(BulkKeys.IsPart(rows.Key) || rows.Key.SequenceEqual(BulkKeys.Last))))
             {
                 keys.Add(Encoding.ASCII.GetString(rows.Key));
             }
