@@ -41,6 +41,9 @@ public sealed class DiskSpace
     private long _lookedAt;
     private long _writtenSince;
 
+    /// <summary>The space that a bulk transaction waits for.</summary>
+    private long _awaited;
+
     internal DiskSpace(string directory, NodeStoreOptions options)
     {
         _node = options.Node;
@@ -73,14 +76,26 @@ public sealed class DiskSpace
         get
         {
             var free = Look();
-            return free >= MinFreeBytes ? DiskRoom.Enough : free >= MinFreeBytes / 2 ? DiskRoom.DeletesOnly : DiskRoom.None;
+            return free >= MinFreeBytes && Fits(Volatile.Read(ref _awaited), free) ? DiskRoom.Enough
+                : free >= MinFreeBytes / 2 ? DiskRoom.DeletesOnly : DiskRoom.None;
         }
     }
 
     /// <summary>Why the node takes no new data, and what to do; null where it does.</summary>
     public string? Problem => Look() is var free && free < MinFreeBytes
         ? $"'{_node}' takes no new data: its disk has {free >> 20} MiB left, and MinFreeDiskBytes is {MinFreeBytes >> 20} MiB. Free disk space"
-        : null;
+        : ProblemOf(Volatile.Read(ref _awaited));
+
+    /// <summary>Why a bulk transaction that needs so much space does not fit; null if it does. It may use half of the minimum.</summary>
+    internal string? ProblemOf(long bytes) => Look() is var free && Fits(bytes, free)
+        ? null
+        : $"'{_node}' takes no new data: its disk has {free >> 20} MiB left, and a bulk transaction needs "
+            + $"{(bytes + (MinFreeBytes / 2)) >> 20} MiB. Free disk space";
+
+    /// <summary>If that space is missing, the disk counts as low until it is there, or until the next call. 0 asks for none.</summary>
+    internal void Await(long bytes) => Volatile.Write(ref _awaited, bytes);
+
+    private bool Fits(long bytes, long free) => bytes == 0 || free - bytes >= MinFreeBytes / 2;
 
     /// <summary>Counts bytes that the node has written.</summary>
     internal void OnWritten(int bytes) => Interlocked.Add(ref _writtenSince, bytes);

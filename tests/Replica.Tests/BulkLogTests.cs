@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
@@ -106,6 +107,26 @@ public sealed class BulkLogTests : IDisposable
         using var now = replica.Store.AcquireView();
         Assert.Equal(_hub.Hashes(), replica.Hashes());
         Assert.Equal(_hub.Hashes(), StateHash.Compute(pinned, now, _commit, Stop));
+    }
+
+    [Fact]
+    public void A_replica_without_space_for_the_rows_applies_nothing_and_says_what_it_needs()
+    {
+        var large = new BulkUpload(_hub, [Mutation.Put("a", new byte[1 << 20])], [Mutation.Put("b", new byte[1 << 20])]).Run().Revision;
+        var (free, time) = (3L << 20, new FakeTimeProvider());
+        using var directory = DataDirectory.Take(_directory.Sub("replica"));
+        using var store = NodeStore.Open(
+            directory, StoreOptions.For(NodeId.Parse("eu-0")) with { MinFreeDiskBytes = 1 << 20, FreeBytes = () => free, Time = time });
+        var (applier, page) = (new PageApplier(store), Pages.Of(_hub, large.Value, large.Value + 1));
+        applier.Apply(Pages.Of(_hub, 1, large.Value));
+        Assert.Null(store.Disk.Problem);
+
+        Assert.Throws<NoRoomException>(() => applier.Apply(page));
+        Assert.Contains("a bulk transaction needs 4 MiB", store.Disk.Problem, StringComparison.Ordinal);
+        free = 5L << 20;
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Null(store.Disk.Problem);
+        Assert.Equal(large, applier.Apply(page).Position.Revision);
     }
 
     [Fact]

@@ -238,6 +238,17 @@ public sealed class BulkTransactionTests : IDisposable
     }
 
     [Fact]
+    public void The_leader_refuses_a_commit_whose_rows_may_not_fit_its_disk()
+    {
+        var options = StoreOptions.For(NodeId.Parse("hub-0"), () => 200 << 20) with { MinFreeDiskBytes = 64 << 20 };
+        using var hub = new HubStore(_directory.Sub("small"), options: options);
+        var list = List with { Hub = hub };
+        var refused = DiskGate.Judge([list.Part(0), list.Commit(), list.Commit(list.Totals with { Parts = 400 })], hub.Store)!;
+        Assert.Equal([false, false, true], refused.Select(outcome => outcome is not null));
+        Assert.Contains("a bulk transaction needs 332 MiB", refused[2]!.Value.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_abandoned_upload_is_swept_and_one_that_goes_on_is_not()
     {
         var (time, number) = (new FakeTimeProvider(), 1_000_000UL);

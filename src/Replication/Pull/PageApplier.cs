@@ -7,7 +7,7 @@ namespace Quicksilver.Replication;
 /// <param name="joins">For a node that becomes a hub member: it must know what expires.</param>
 public sealed class PageApplier(NodeStore store, bool joins = false)
 {
-    private readonly ApplyBatch _batch = new(store) { IndexesExpiry = joins };
+    private readonly ApplyBatch _batch = new(store) { IndexesExpiry = joins, WaitsForRoom = true };
 
     // A page ends anywhere. Until the copy is whole, the state of a member is that of no Raft entry, and none may be applied to it.
     private readonly LogIndex? _appliedIndex = joins ? LogIndex.None : null;
@@ -19,6 +19,7 @@ public sealed class PageApplier(NodeStore store, bool joins = false)
     /// <param name="upTo">Where to stop: a revision in the page, with the chain of the log there. For a store that holds some keyspaces.</param>
     public StoreProgress Apply(LogPage page, (Revision Revision, ChainHash Chain)? upTo = null)
     {
+        store.Disk.Await(0);
         _batch.Begin();
         try
         {

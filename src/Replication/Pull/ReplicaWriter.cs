@@ -90,6 +90,12 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
             span?.SetTag(Traces.RevisionTag, progress.Position.Revision.Value);
             return new PullEvent.Applied(progress.Position, progress.Chain);
         }
+        catch (NoRoomException e)
+        {
+            span.Fails(e);
+            LogNoRoom(e.Message);
+            return new PullEvent.Paused(PauseCauses.LowDisk);
+        }
         catch (MalformedDataException e)
         {
             span.Fails(e);
@@ -195,6 +201,9 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
 
     [LoggerMessage(4, LogLevel.Error, "Storage error while applying a replication page. A snapshot replaces corrupted data; otherwise see docs/troubleshooting.md#disk-failure")]
     private partial void LogStorageFailed(Exception e);
+
+    [LoggerMessage(30, LogLevel.Error, "{Problem} Replication is paused, reads continue. See docs/troubleshooting.md#quicksilverdisklow")]
+    private partial void LogNoRoom(string problem);
 
     [LoggerMessage(10, LogLevel.Information, "Installed snapshot from {Source} at revision {Revision}; replicating {Keyspaces}")]
     private partial void LogInstalled(NodeId source, long revision, Subscription keyspaces);

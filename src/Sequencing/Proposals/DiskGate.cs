@@ -10,19 +10,48 @@ internal static class DiskGate
     /// <summary>Small deletes, which free the disk, and small changes of rights, which revoke a leaked credential, may use the reserve down to this.</summary>
     internal const long MinFreeBytesForAccess = 16L << 20;
 
+    /// <summary>The rows of a bulk transaction go to the write-ahead log and to a table file, and the replaced rows are kept.</summary>
+    private const int BulkCopies = 3;
+
     private const int MaxAccessCommandBytes = 4 * AccessRule.MaxBytes;
 
     /// <summary>For each command the outcome that refuses it, or null; null if none is refused.</summary>
     public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, NodeStore store)
     {
-        if (store.Disk is not { Room: var room, Problem: { } problem })
+        var (room, low) = (store.Disk.Room, store.Disk.Problem);
+        CommitOutcome?[]? refused = null;
+        for (var i = 0; i < commands.Count; i++)
         {
-            return null;
+            var command = commands[i].Span;
+            if ((low is not null && !Fits(command, room, store) ? low : ProblemOfBulk(command, store.Disk)) is { } problem)
+            {
+                (refused ??= new CommitOutcome?[commands.Count])[i] = CommitOutcome.UnavailableBecause(problem);
+            }
         }
 
-        CommitOutcome?[] refused =
-            [.. commands.Select(command => Fits(command.Span, room, store) ? (CommitOutcome?)null : CommitOutcome.UnavailableBecause(problem))];
-        return Array.TrueForAll(refused, outcome => outcome is null) ? null : refused;
+        return refused;
+    }
+
+    /// <summary>The commit of a bulk transaction is small, but no member can refuse to write all of its rows.</summary>
+    private static string? ProblemOfBulk(ReadOnlySpan<byte> bytes, DiskSpace disk)
+    {
+        try
+        {
+            if ((CommandView.OptionsOf(bytes) & CommandOptions.BulkCommit) == 0)
+            {
+                return null;
+            }
+
+            var command = CommandView.Parse(bytes);
+            var totals = (command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command).ReadBulkCommit();
+            var partBytes = Limits.DefaultPartBytes + (totals.Puts > 0 ? Limits.MaxValueBytes : 0);
+            return disk.ProblemOf(BulkCopies * Math.Min((long)totals.Parts * partBytes, Limits.MaxBulkBytes));
+        }
+        catch (MalformedDataException)
+        {
+            // It has no effect, and its outcome says why.
+            return null;
+        }
     }
 
     private static bool Fits(ReadOnlySpan<byte> bytes, DiskRoom room, NodeStore store)

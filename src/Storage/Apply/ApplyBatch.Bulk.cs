@@ -9,6 +9,9 @@ public sealed partial class ApplyBatch
     /// <summary>More than a row of the write batch adds to its mutation, without the index of expiries.</summary>
     private const int RowOverheadBytes = 32;
 
+    /// <summary>True if a bulk transaction that does not fit the disk throws <see cref="NoRoomException"/>. A voter cannot wait.</summary>
+    internal bool WaitsForRoom { get; init; }
+
     /// <summary>The row of a part, as the batch sees it.</summary>
     internal UploadedPart OpenPart(KeyspaceId keyspace, Key key) =>
         _overlay.TryGet(keyspace, key.Span, out var staged) ? new(staged) : new(Base.GetOnce(keyspace, key.Span));
@@ -17,9 +20,18 @@ public sealed partial class ApplyBatch
     {
         // Invariant: no command is judged after this in the same batch, so nothing asks for these rows.
         TrackRows = false;
-        _store.ScanViews.Keep(header.Keyspace, header.Revision, Base);
         var bytes = _stubs.KeepsAll ? manifest.Bytes : 0;
-        _batch.Expect(bytes + (RowOverheadBytes * (manifest.Puts + manifest.Deletes + manifest.Parts.Count)));
+        bytes += RowOverheadBytes * (manifest.Puts + manifest.Deletes + manifest.Parts.Count);
+
+        // The rows are in the write-ahead log until they are in a table file too.
+        if (WaitsForRoom && _store.Disk.ProblemOf(2L * bytes) is { } problem)
+        {
+            _store.Disk.Await(2L * bytes);
+            throw new NoRoomException(problem);
+        }
+
+        _store.ScanViews.Keep(header.Keyspace, header.Revision, Base);
+        _batch.Expect(bytes);
         for (var i = 0; i < manifest.Parts.Count; i++)
         {
             using var part = OpenPart(header.Keyspace, BulkKeys.PartOf(manifest.Upload, i));
