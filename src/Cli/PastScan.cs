@@ -26,7 +26,8 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
         var keys = (options.Reverse ? found.Reverse() : found).Take((int)Math.Min(limit, int.MaxValue)).ToList();
         await using var versions = new PastValues((KeyspaceHistory)keyspace.History, null, cancellation)
             .ReadInOrderAsync([.. keys.Select(changed.GetValueOrDefault).OfType<UndoStep>()]).GetAsyncEnumerator(cancellation);
-        await using var rows = keyspace.ScanAsync(options, cancellation).GetAsyncEnumerator(cancellation);
+        await using var rows = keyspace.ScanAsync(options with { AcceptsMixedPages = true }, cancellation)
+            .GetAsyncEnumerator(cancellation);
         var isRow = await rows.MoveNextAsync();
         foreach (var key in keys)
         {
@@ -59,7 +60,7 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
     private async Task<(SortedSet<Key> All, Dictionary<Key, UndoStep> Changed)> FindKeysAsync(CancellationToken cancellation)
     {
         var keys = new SortedSet<Key>();
-        await foreach (var row in keyspace.ScanKeysAsync(options with { WithMetadata = false }, cancellation))
+        await foreach (var row in keyspace.ScanKeysAsync(options with { WithMetadata = false, AcceptsMixedPages = true }, cancellation))
         {
             if (row.Revision <= at && keys.Add(row.Key) && keys.Count > MaxKeys)
             {

@@ -33,7 +33,8 @@ internal sealed class ExportCommand
 
     private readonly Option<string[]> _jsonColumns = new("--json-column")
     {
-        Description = "CSV: a member of the values that has numbers or other JSON, as for the import. Repeat it for more", HelpName = "NAME",
+        Description = "CSV: a member of the values that has numbers or other JSON, as for the import. Repeat it for more",
+        HelpName = "NAME",
     };
 
     private readonly Option<string?> _expiresColumn = new("--expires-column")

@@ -26,7 +26,8 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
     /// <summary>The last line of an export that has failed. No import accepts its open quote.</summary>
     public static ReadOnlySpan<byte> Incomplete => "\"this export is not complete\r\n"u8;
 
-    private IEnumerable<string> Header => [KeyColumn, .. _members ?? [ValueColumn], .. expiresColumn is null ? [] : new[] { expiresColumn }];
+    private IEnumerable<string> Header =>
+        [KeyColumn, .. _members ?? [ValueColumn], .. expiresColumn is null ? [] : new[] { expiresColumn }];
 
     /// <summary>False for characters that an import takes for a damaged file.</summary>
     public static bool IsText(string cell) => !cell.AsSpan().ContainsAny('\0', '\uFFFF');
@@ -84,7 +85,8 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
     private static bool NeedsQuotes(string text, bool isJson) =>
         text.AsSpan().ContainsAny("\",;\r\n") || (!isJson && text.Length > 0 && (!Plain().IsMatch(text) || Ambiguous().IsMatch(text)));
 
-    private void WriteLine(IEnumerable<string> cells, Stream output) => output.Write(Encoding.UTF8.GetBytes($"{string.Join(separator, cells)}\r\n"));
+    private void WriteLine(IEnumerable<string> cells, Stream output) =>
+        output.Write(Encoding.UTF8.GetBytes($"{string.Join(separator, cells)}\r\n"));
 
     private bool IsJson(string member) => jsonColumns.Contains(member, StringComparer.OrdinalIgnoreCase);
 
@@ -139,8 +141,9 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
 
         if (expiresColumn is not null)
         {
-            // As in a cell of JSON, no text needs quotes.
-            cells.Add((row.Entry.ExpiresAt?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture) ?? "", true));
+            // Like a cell of JSON, a time needs no quotes to be read as it is.
+            var time = row.Entry.ExpiresAt?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
+            cells.Add((time ?? "", true));
         }
 
         return cells;

@@ -48,7 +48,8 @@ internal sealed record CsvShape(string[] Members, HashSet<string> Typed)
     {
         string[] names = [.. value.EnumerateObject().Select(member => member.Name)];
         var distinct = new HashSet<string>(taken, StringComparer.OrdinalIgnoreCase);
-        return names.Length > 0 && names.Sum(name => name.Length + 1) <= MaxHeaderChars && names.All(name => IsName(name) && distinct.Add(name))
+        return names.Length > 0 && names.Sum(name => name.Length + 1) <= MaxHeaderChars
+            && names.All(name => IsName(name) && distinct.Add(name))
             ? new(names, [])
             : null;
     }

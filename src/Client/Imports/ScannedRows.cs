@@ -74,7 +74,11 @@ internal sealed class ScannedRows(
     }
 
     private Task<ScanPage<Row>> ReadPageAsync(ReadOnlyMemory<byte> cursor) => keyspace.ScanPageAsync(
-        new() { Prefix = settings.Prefix, PageSize = PageRows, Read = ReadOptions.AtLeast(start) with { WithLargeValues = false } },
+        new()
+        {
+            Prefix = settings.Prefix, PageSize = PageRows, Read = ReadOptions.AtLeast(start) with { WithLargeValues = false },
+            AcceptsMixedPages = true,
+        },
         cursor, cancellation).AsTask();
 
     private void Add(IReadOnlyList<Row> page)

@@ -64,7 +64,8 @@ internal sealed class StoredRows(IKeyspace keyspace, CancellationToken cancellat
         }
 
         Task<ScanPage<RowHead>> ReadPageAsync(ReadOnlyMemory<byte> cursor) => ReadAsync(
-            current, read => keyspace.ScanKeysPageAsync(new() { Prefix = prefix, PageSize = Limits.MaxScanRows, Read = read }, cursor, stop));
+            current, read => keyspace.ScanKeysPageAsync(
+                new() { Prefix = prefix, PageSize = Limits.MaxScanRows, Read = read, AcceptsMixedPages = true }, cursor, stop));
     }
 
     private async Task<T?> AskScannedAsync<T>(Func<ScannedRows, Task<T>> ask)

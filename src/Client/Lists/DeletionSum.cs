@@ -71,7 +71,8 @@ internal sealed class DeletionSum(IKeyspace keyspace, bool overrides, bool hasAl
         {
             return told.IsCountComplete || !limits.IsTooLargeShare(deleted, told.CountedKeys)
                 ? told.CountedKeys
-                : await own.ScanKeysAsync(new() { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable }, cancellation)
+                : await own.ScanKeysAsync(
+                        new() { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable, AcceptsMixedPages = true }, cancellation)
                     .Take(DeleteLimits.MaxCountedKeys).CountAsync(cancellation).ConfigureAwait(false);
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)

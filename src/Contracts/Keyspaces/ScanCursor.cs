@@ -20,7 +20,7 @@ internal static class ScanCursor
         "A bulk transaction has changed these keys between two pages, and the node no longer has the state in which the scan began. "
         + "Start the scan again, without a cursor";
 
-    /// <summary>The long version has a <see cref="ScanSeen"/>. Nodes below the level of bulk transactions know only the short one.</summary>
+    /// <summary>The long version has a <see cref="ScanSeen"/>. Nodes below feature level 10 know only the short one.</summary>
     private const byte ShortVersion = 2, LongVersion = 3;
     private const int TagBytes = 16;
 

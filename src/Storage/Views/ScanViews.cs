@@ -46,7 +46,7 @@ internal sealed class ScanViews(DiskSpace disk, TimeProvider time) : IDisposable
         }
     }
 
-    /// <summary>The View from before the first bulk transaction after a revision that still has one, or null. The caller disposes it.</summary>
+    /// <summary>The oldest View that was kept for a bulk transaction after a revision, or null. The caller disposes it.</summary>
     public View? Acquire(KeyspaceId keyspace, Revision after, out Revision commit)
     {
         commit = default;

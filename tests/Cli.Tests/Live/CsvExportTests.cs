@@ -13,9 +13,9 @@ public sealed class CsvExportTests(LiveNode node) : IDisposable
 {
     private static readonly string[] s_texts =
     [
-        "plain", "key", "value", "KEY", " a ", "a,b", "a;b", "a|b", "a\tb", "\"", "\"a\"", "5\" disk", "#a", "# a, b", "---", "-", "-5", "+49 (30) 1-2",
-        "NULL", "null", @"\N", @"a\nb", "1.299", "4,50", "12.345.678", "007", "TRUE", "(3 rows)", "sep=;", "grüße", "\uFEFFa", "😀", "'=1", "[1,-2]",
-        "<html>", "{\"a\":1}", "a@b.example",
+        "plain", "key", "value", "KEY", " a ", "a,b", "a;b", "a|b", "a\tb", "\"", "\"a\"", "5\" disk", "#a", "# a, b",
+        "---", "-", "-5", "+49 (30) 1-2", "NULL", "null", @"\N", @"a\nb", "1.299", "4,50", "12.345.678", "007", "TRUE", "(3 rows)",
+        "sep=;", "grüße", "\uFEFFa", "😀", "'=1", "[1,-2]", "<html>", "{\"a\":1}", "a@b.example",
     ];
 
     private readonly TempDirectory _directory = new();
@@ -76,7 +76,8 @@ public sealed class CsvExportTests(LiveNode node) : IDisposable
 
         var (file, _) = await RoundTripAsync(from, "--json-column", "price", "--json-column=tags");
         Assert.Equal("key,name,price,tags\r\na,Tea,1.299,\"[\"\"x\"\",-1]\"\r\nb,Mug,,\"\"\"T\"\"\"\r\n", file);
-        Assert.Contains("Add --json-column tags", (await node.QsAsync("export", from, "--json-column", "price")).Errors, StringComparison.Ordinal);
+        var partly = await node.QsAsync("export", from, "--json-column", "price");
+        Assert.Contains("Add --json-column tags", partly.Errors, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -113,7 +114,8 @@ public sealed class CsvExportTests(LiveNode node) : IDisposable
         Assert.Equal(first[1].ExpiresAt!.Value, copy[1].ExpiresAt!.Value, TimeSpan.FromMinutes(1));
 
         ValueTask<List<Entry>> ReadAsync(string name) =>
-            node.Client.Keyspace(name).ScanAsync(new() { Read = ReadOptions.Linearizable }, Stop).Select(row => row.Entry).ToListAsync(Stop);
+            node.Client.Keyspace(name).ScanAsync(new() { Read = ReadOptions.Linearizable }, Stop)
+                .Select(row => row.Entry).ToListAsync(Stop);
     }
 
     [Fact]

@@ -21,7 +21,8 @@ public sealed class ExportRevisionTests(LiveNode node) : IDisposable
 
     private static Mutation Put(string key, string value) => Mutation.Put(key, Encoding.UTF8.GetBytes(value));
 
-    private static IEnumerable<Mutation> Tenants(int count, string value) => Enumerable.Range(0, count).Select(i => Put($"t/{i:d5}", value));
+    private static IEnumerable<Mutation> Tenants(int count, string value) =>
+        Enumerable.Range(0, count).Select(i => Put($"t/{i:d5}", value));
 
     private async Task<IKeyspace> FillAsync()
     {
@@ -36,7 +37,8 @@ public sealed class ExportRevisionTests(LiveNode node) : IDisposable
         var keyspace = await FillAsync();
         Task<CommitResult>? renamed = null;
         using var output = new Listener(_ => (renamed ??= Task.Run(
-            async () => await keyspace.CommitAsync([], [Mutation.Delete("zebra"), Put("antelope", "shop")], cancellation: Stop))).Wait(Stop));
+            async () => await keyspace.CommitAsync([], [Mutation.Delete("zebra"), Put("antelope", "shop")], cancellation: Stop)))
+            .Wait(Stop));
         var (code, errors) = await node.QsAsync(new Surroundings(output, TextWriter.Null), "export", keyspace.Name.Value);
         Assert.Equal(ExitCodes.Ok, code);
         Assert.Single(Encoding.UTF8.GetString(output.ToArray()).Split('\n'), line => line.Contains("shop", StringComparison.Ordinal));
@@ -105,13 +107,15 @@ public sealed class ExportRevisionTests(LiveNode node) : IDisposable
                         rows.Apply(new Change.Deleted(key));
                         break;
                     default:
-                        expected.Keys.Where(one => one.StartsWith(key, StringComparison.Ordinal)).ToList().ForEach(one => expected.Remove(one));
+                        expected.Keys.Where(one => one.StartsWith(key, StringComparison.Ordinal)).ToList()
+                            .ForEach(one => expected.Remove(one));
                         rows.Apply(new Change.PrefixDeleted(key));
                         break;
                 }
             }
 
-            Assert.Equal(expected.Select(row => $"{seed} {row.Key}={row.Value}"), rows.Read().Select(row => $"{seed} {row.Key}={row.Entry.Text}"));
+            Assert.Equal(
+                expected.Select(row => $"{seed} {row.Key}={row.Value}"), rows.Read().Select(row => $"{seed} {row.Key}={row.Entry.Text}"));
             Assert.Empty(Directory.GetFileSystemEntries(_directory.Path));
         }
     }

@@ -86,7 +86,8 @@ public sealed class BulkScanTests(SharedCluster shared)
         var keyspace = await CreateAsync(client, "bulk-scan-lost");
         Assert.Equal("0", await ScanAsync(keyspace, new(), () => ReplaceAsync("1", "eu")));
 
-        var refused = await Assert.ThrowsAsync<QuicksilverException>(() => ScanAsync(keyspace, new(), () => ReplaceAsync("2", "eu", "hub")));
+        var refused = await Assert.ThrowsAsync<QuicksilverException>(
+            () => ScanAsync(keyspace, new(), () => ReplaceAsync("2", "eu", "hub")));
         Assert.Equal(QuicksilverErrorCode.TooOld, refused.Code);
         Assert.EndsWith("Start the scan again, without a cursor.", refused.Message, StringComparison.Ordinal);
 

@@ -18,7 +18,7 @@ internal static class ScanContinuation
         return last.Found ? new(last.Row.Revision, view.Position.Revision) : default;
     }
 
-    /// <summary>False if the View differs from the earlier pages by a bulk transaction that may have keys on both sides of the cursor.</summary>
+    /// <summary>False if the View and the earlier pages differ by a bulk transaction that may span the cursor.</summary>
     public static bool Fits(View view, KeyspaceId keyspace, ReadOnlySpan<byte> after, bool isReverse, ScanSeen seen)
     {
         using var last = view.Get(keyspace, BulkKeys.Last);
