@@ -33,6 +33,10 @@ public sealed class BackupTests : IDisposable
         await using var link = new GatewayLink(new() { Gateways = [cluster.Gateway("hub")] }, TimeProvider.System, NullLoggerFactory.Instance);
         link.Start();
         var had = await WriteAsync(cluster, link);
+
+        // A backup job names no feature level when it pulls, and is not an old replica for that.
+        NodeStatus[] nodes = [cluster["hub"].Status, cluster["eu"].Status, cluster["us"].Status];
+        Assert.All(nodes, node => Assert.Null(node.OldDownstreams));
         foreach (var (revision, state) in had)
         {
             Assert.Equal((revision, state), (revision, Restored(cluster["hub"].Settings, revision)));
