@@ -18,10 +18,11 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await using var client = shared.Cluster.Connect("hub");
         await using var site = await EnterAsync();
         var keys = await CreateAsync(client, "undo-between");
-        var first = await WriteBatchAsync(keys, 0);
+        var batch = BatchId.New();
+        var first = await WriteBatchAsync(keys, 0, batch);
         await keys.PutAsync("0700", "between", cancellation: Stop);
         await keys.PutAsync("other", "between", cancellation: Stop);
-        await WriteBatchAsync(keys, 500);
+        await WriteBatchAsync(keys, 500, batch);
         await keys.PutAsync("0007", "later", cancellation: Stop);
 
         var request = await PreviewAsync(site, "undo-between", first);
@@ -32,6 +33,47 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await RunAsync(site, "undo-between", await PreviewAsync(site, "undo-between", first, overwrites: true));
         Assert.Equal("other", await ListAsync(keys));
         Assert.Equal("operator", (await site.GetAsync("/api/audit?keyspace=undo-between")).GetProperty("revisions")[0].GetProperty("principal").GetString());
+    }
+
+    [Fact]
+    public async Task Two_imports_in_a_row_are_two_rows_and_the_undo_of_one_leaves_the_other()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-two");
+        var (bad, good) = (BatchId.New(), BatchId.New());
+        var first = await WriteBatchAsync(keys, 0, bad);
+        await WriteBatchAsync(keys, 500, bad);
+        await WriteBatchAsync(keys, 1_000, good);
+
+        var groups = (await site.GetAsync("/api/audit?rows&keyspace=undo-two")).GetProperty("groups");
+        Assert.Equal([1, 2], groups.EnumerateArray().Select(group => group.GetProperty("parts").GetArrayLength()));
+        await RunAsync(site, "undo-two", await PreviewAsync(site, "undo-two", first));
+        Assert.Equal(string.Join(' ', Enumerable.Range(1_000, 500)), await ListAsync(keys));
+    }
+
+    [Fact]
+    public async Task A_bulk_transaction_is_one_row_that_counts_its_deletions_and_is_searched_to_its_last_key()
+    {
+        await using var client = shared.Cluster.Connect("hub");
+        await using var site = await EnterAsync();
+        var keys = await CreateAsync(client, "undo-bulk");
+        await WriteBatchAsync(keys, 0, BatchId.New());
+        var list = Enumerable.Range(0, 10_500)
+            .Select(i => i < 400 ? Mutation.Delete($"{i:0000}") : Mutation.Put($"n{i:00000}", "v"u8.ToArray()));
+        var bulk = await keys.CommitAsync([], [.. list], cancellation: Stop);
+
+        var page = await browser.EnterAsync(site, "/audit?keyspace=undo-bulk");
+        await Task.WhenAll(page.SeeAsync("10,100 put"), page.SeeAsync("400 deleted"), page.SeeAsync("500 put"));
+        Assert.Equal(2, (await page.RunAsync("document.querySelectorAll('.audit tbody tr').length")).GetInt32());
+        await page.ClickAsync("and 10,497 more");
+        await page.SeeAsync("n01999");
+        await page.GoAsync("/audit?keyspace=undo-bulk&key=n1049");
+        await page.SeeAsync("and 7 more");
+        await page.EndAsync();
+
+        await RunAsync(site, "undo-bulk", await PreviewAsync(site, "undo-bulk", bulk.Revision));
+        Assert.Equal(string.Join(' ', Enumerable.Range(0, 500).Select(i => $"{i:0000}")), await ListAsync(keys));
     }
 
     [Fact]
@@ -76,17 +118,19 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await using var client = shared.Cluster.Connect("hub");
         await using var site = await EnterAsync();
         var keys = await CreateAsync(client, "undo-pages");
+        var batch = BatchId.New();
         for (var i = 0; i < 60; i++)
         {
             await keys.PutAsync($"single/{i}", "x", cancellation: Stop);
-            await WriteBatchAsync(keys, 500 * i);
+            await WriteBatchAsync(keys, 500 * i, batch);
         }
 
         var page = await browser.EnterAsync(site, "/audit?keyspace=undo-pages");
-        await page.SeeAsync("30,000 keys");
+        await page.SeeAsync("30,000 put");
         await SeeRowsAsync(50);
         await page.ClickAsync("Older changes");
         await SeeRowsAsync(61);
+        await Task.WhenAll(page.SeeAsync("30,000 put"), page.SeeAsync("60 transactions"));
         await page.EndAsync();
 
         Task SeeRowsAsync(int rows) => page.WaitAsync($"document.querySelectorAll('.audit tbody tr').length === {rows}", $"{rows} rows");
@@ -106,7 +150,7 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         await QsAsync($"put {name}.next price previous{(isServed ? " --now" : "")}");
         var bad = await next.PutAsync("price", "bad", cancellation: Stop);
 
-        var page = await browser.EnterAsync(site, $"/audit?keyspace={name}&undo={bad.Revision}", allowed: 409);
+        var page = await browser.EnterAsync(site, $"/audit?keyspace={name}&undo={bad.Revision}", allowed: 400);
         await page.SeeAsync("bad → previous");
         if (!isServed)
         {
@@ -196,8 +240,9 @@ public sealed class UndoRouteTests(Browser browser, SharedCluster shared)
         return client.Keyspace(name);
     }
 
-    private static async Task<Revision> WriteBatchAsync(IKeyspace keys, int first) => (await keys.CommitAsync(
-        [], [.. Enumerable.Range(first, 500).Select(i => Mutation.Put($"{i:0000}", Encoding.UTF8.GetBytes("imported")))], cancellation: Stop)).Revision;
+    private static async Task<Revision> WriteBatchAsync(IKeyspace keys, int first, BatchId batch) => (await keys.CommitAsync(
+        [], [.. Enumerable.Range(first, 500).Select(i => Mutation.Put($"{i:0000}", Encoding.UTF8.GetBytes("imported")))],
+        new() { Batch = batch }, Stop)).Revision;
 
     private static async Task<string> ListAsync(IKeyspace keys) =>
         string.Join(' ', await keys.ScanKeysAsync(new() { Read = ReadOptions.Linearizable }, Stop).Select(row => row.Key).ToListAsync(Stop));

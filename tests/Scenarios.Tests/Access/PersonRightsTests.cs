@@ -122,6 +122,28 @@ public sealed class PersonRightsTests(IssuerCluster cluster) : IClassFixture<Iss
     }
 
     [Fact]
+    public async Task Writer_learns_only_its_own_keys_and_counts_of_a_bulk_transaction()
+    {
+        var ada = await PrepareAsync("lists", ("listers", "read lists\nwrite lists/b/\nwrite lists/d/\nwrite lists/f/"));
+        await using var admin = ConnectAdmin();
+        (string Prefix, int Count)[][] lists =
+            [[("a/", 5_000), ("b/", 3), ("c/", 5_000), ("d/", 30), ("e/", 1)], [("a/", 5_001), ("e/", 5_000)]];
+        foreach (var list in lists)
+        {
+            var keys = list.SelectMany(part => Enumerable.Range(0, part.Count).Select(i => $"{part.Prefix}{i:0000}"));
+            await admin.Keyspace("lists").CommitAsync([], [.. keys.Select(key => Mutation.Put(key, new byte[100]))], cancellation: Stop);
+        }
+
+        await cluster.Live.LevelAsync("eu", Stop);
+        await using var client = Connect(ada);
+        var entry = Assert.Single((await client.Catalog.ReadAuditPageAsync(new() { Keyspace = "lists" }, Stop)).Entries);
+        Assert.Equal((33, 33, 0, 20), (entry.ChangeCount, entry.PutCount, entry.DeleteCount, entry.Changes.Count));
+        var own = await cluster.RunAsync("audit lists --prefix b/") + await cluster.RunAsync("audit lists --prefix d/");
+        Assert.Equal(own, await AsAsync(ada, "audit lists"));
+        Assert.Empty(await AsAsync(ada, "audit lists --prefix c/"));
+    }
+
+    [Fact]
     public async Task Access_guards_and_revocations_are_changed_with_a_token_in_a_region()
     {
         const string Guards = "read quicksilver.guards\nwrite quicksilver.guards\nmanage quicksilver.guards";

@@ -74,6 +74,16 @@ public sealed class ConsulTests(AgedCluster aged) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_blocked_query_gets_the_whole_list_after_a_revision_that_is_too_large_for_a_watch()
+    {
+        await CommitAsync(Put("bulk/0"));
+        var blocked = _eu.GetAsync($"bulk/?keys&index={(await _eu.GetAsync("bulk/?keys")).Index}");
+        await CommitAsync([.. Enumerable.Range(0, Limits.MaxMutations + 1).Select(i => Put($"bulk/{i}"))]);
+        Assert.Equal(Limits.MaxMutations + 1, JsonNode.Parse((await blocked).Body)!.AsArray().Count);
+        await CommitAsync(Mutation.DeletePrefix("bulk/"));
+    }
+
+    [Fact]
     public async Task A_query_keeps_its_index_if_only_other_keys_change()
     {
         await CommitAsync(Put("calm/a"));
