@@ -22,7 +22,11 @@ internal static class ImportCommand
             Description = "Write batches of so many records, 1 to 10,000, in place of one transaction",
             DefaultValueFactory = _ => ListSettings.DefaultBatchRows, Validators = { Checks.AtLeast(1) },
         };
-        var rate = new Option<double>("--rate") { Description = "Write batches, with at most so many records per second", DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) } };
+        var rate = new Option<double>("--rate")
+        {
+            Description = "Write batches, with at most so many records per second; 0 for no limit",
+            DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) },
+        };
         var prefix = new Option<string>("--prefix") { Description = "Only records whose key has this prefix", DefaultValueFactory = _ => "" };
         var into = new Option<string>("--into") { Description = "Put this prefix before each key of the file", DefaultValueFactory = _ => "" };
         var deleteMissing = new Option<bool>("--delete-missing")
@@ -32,13 +36,16 @@ internal static class ImportCommand
         var maxDelete = MaxDelete.CreateOption();
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an interrupted import at the line or record that it printed", HelpName = "NUMBER" };
-        var inOrder = new Option<bool>("--in-order") { Description = "Write batches one at a time, in the order of the file. Slower, especially far from the hub" };
+        var inOrder = new Option<bool>("--in-order")
+        {
+            Description = "Write batches one at a time, in the order of the file. Slower, especially far from the hub",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show the keys that would change, and write nothing" };
         var inParts = new Option<bool>("--in-parts")
         {
             Description = "Use batches if an import that deletes keys exceeds one transaction: 250,000 changes or 100 MiB",
         };
-        var skip = new Option<bool>(ImportPlan.SkipOption) { Description = "Leave out rows that cannot be imported, and keep their stored keys" };
+        var skip = new Option<bool>(ImportPlan.SkipOption) { Description = "Leave out bad rows, and keep their stored keys" };
         var drop = new Option<string[]>(ImportPlan.DropOption)
         {
             Description = "Confirm that the stored rows lose this column; repeat it for several", HelpName = "NAME",

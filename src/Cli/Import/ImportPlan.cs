@@ -61,7 +61,8 @@ internal sealed record ImportPlan(
             Always = isPipe && IsResumable ? BatchReason.Pipe : HasOwnBatch || Rate > 0 ? BatchReason.Asked : BatchReason.None,
             IfTooLarge = InParts ? BatchReason.InParts : BatchReason.None,
         },
-        MinColumnRows = Format == ImportFormat.Csv ? 1 : Format is null or ImportFormat.Ndjson or ImportFormat.Json ? VanishedColumns.ManyRows : null,
+        MinColumnRows = Format == ImportFormat.Csv ? 1
+            : Format is null or ImportFormat.Ndjson or ImportFormat.Json ? VanishedColumns.ManyRows : null,
         DropColumns = DropColumns, DropOption = names => string.Join(' ', names.Select(name => $"{DropOption} {Shell.Word(name)}")),
         MaxDeletes = MaxDelete.Keys, MaxDeletePercent = MaxDelete.Percent,
         MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option, NoLimitOption = $"{MaxDelete.Option} 100%",

@@ -15,9 +15,6 @@ internal sealed class ImportRun
     /// <summary>Progress is shown after so many records, because the length of a file takes a system call.</summary>
     private const int ProgressRecords = 500;
 
-    /// <summary>The error message of a failed download has at most this many lines, and can be a valid list.</summary>
-    private const int MessageLines = 10;
-
     private readonly Invocation _run;
     private readonly KeyspaceName _keyspace;
     private readonly ImportPlan _plan;
@@ -27,13 +24,11 @@ internal sealed class ImportRun
     private readonly Importer _importer;
     private readonly Complaints _complaints;
     private readonly ImportReport _report;
+    private readonly ImportRows _rows;
     private readonly SegmentCheck _segments = new();
     private readonly bool _mayBeStaged;
-    private long _last;
     private long _lastAdded;
     private long _read;
-    private long _kept;
-    private long? _firstKeyless;
 
     private ImportRun(Invocation run, IKeyspace keyspace, ImportPlan plan, Stream input, ProgressLine progress)
     {
@@ -43,6 +38,7 @@ internal sealed class ImportRun
         _importer = new(keyspace, _settings with { List = writing, OnRow = OnRow, OnFirstLoad = OnFirstLoad }, run.Cancellation);
         _complaints = new(run, plan.Unit, plan.SkipsBadRows, progress);
         _report = new(run, plan, _importer, _complaints);
+        _rows = new(plan, _importer, _report, _complaints);
         _mayBeStaged = RolloutNames.AsNext(keyspace.Name.Value) is not null;
     }
 
@@ -76,7 +72,7 @@ internal sealed class ImportRun
         try
         {
             await ReadAsync(records);
-            await ThrowIfIncompleteAsync(begun);
+            await _rows.ThrowIfIncompleteAsync(hasChanged: StateOf(_input) != begun, _run.Cancellation);
             await CheckAsync();
             await _importer.FinishAsync();
             isFinished = true;
@@ -89,7 +85,7 @@ internal sealed class ImportRun
             var hasStarted = _importer.List.Batches is not null || (_settings.IsLive && _importer.List.Count == 0);
             var hasStored = hasStarted && _importer.Tally.Written + _importer.Tally[RowOutcome.Unchanged] > 0;
             var open = _importer.FirstOpen ?? (_settings.IsLive ? _lastAdded + 1 : null);
-            _report.ResumeAt = !isFinished && hasStored && _plan.IsResumable && open < long.MaxValue ? open : null;
+            _report.ResumeAt = !isFinished && hasStored && _plan.IsResumable && open <= _rows.Last + 1 ? open : null;
             _report.Print(isFinished);
         }
 
@@ -110,10 +106,10 @@ internal sealed class ImportRun
                 await _importer.BeginChangesAsync();
             }
 
-            if (Select(read) is { } record && !_complaints.IsRefused)
+            if (_rows.Select(read) is { } row && !_complaints.IsRefused)
             {
-                await _importer.AddAsync(ToRow(record));
-                _lastAdded = _last;
+                await _importer.AddAsync(row);
+                _lastAdded = _rows.Last;
             }
 
             if (_read++ % ProgressRecords == 0)
@@ -128,133 +124,10 @@ internal sealed class ImportRun
             await (_settings.IsLive ? _importer.FlushAsync() : Task.CompletedTask);
             var (count, skip) = (Wording.English.Count(_complaints.Count, _plan.Unit), $"or add {ImportPlan.SkipOption}");
             throw new InvalidDataException(_importer.Tally.Written > 0
-                ? $"The import has stopped at {_plan.Unit} {_last}. Correct it, {skip}."
+                ? $"The import has stopped at {_plan.Unit} {_rows.Last}. Correct it, {skip}."
                 : $"{_plan.Name} has {count} that cannot be imported. Nothing was changed. Correct the input, {skip}.");
         }
     }
-
-    /// <summary>Returns null for a record that is bad, outside of the prefix, or before the line of <c>--from</c>.</summary>
-    private ImportRecord? Select(ReadRecord read)
-    {
-        _last = read.Number;
-        if (read.Record is not { } record)
-        {
-            LeaveOut(read);
-            return null;
-        }
-
-        _report.HasRecords = true;
-        ThrowIfExcerpt(record);
-        if (record.Event == ImportEvent.Progress)
-        {
-            return null;
-        }
-
-        if (record.Event == ImportEvent.PrefixDeleted && _plan.Prefix.AsSpan().StartsWith(record.Key.Span))
-        {
-            // Of the keys that were deleted with a shorter prefix, only these are meant.
-            record = record with { Key = Key.From(_plan.Prefix) };
-        }
-
-        if (!record.Key.Span.StartsWith(_plan.Prefix))
-        {
-            _report.Outside++;
-            return null;
-        }
-
-        var isImported = _last >= _plan.From;
-        if (_plan.DeletesMissing)
-        {
-            _importer.Keys.Add(record.Key, isImported && !IsExpired(record));
-        }
-
-        _complaints.Warnings.Add(read.Warnings);
-        return isImported ? record : null;
-    }
-
-    /// <summary>A replacement keeps the stored key of a record that is left out.</summary>
-    private void LeaveOut(ReadRecord read)
-    {
-        if (read is { Problem: not null, Key: { } other } && !other.AsSpan().StartsWith(_plan.Prefix))
-        {
-            _report.Outside++;
-        }
-        else if (read.Problem is null || _last >= _plan.From)
-        {
-            _report.AddLeftOut(read);
-        }
-
-        if (read.Problem is not null && _plan.DeletesMissing)
-        {
-            _firstKeyless ??= read.Key is null ? _last : null;
-            if (read.Key is { Length: > 0 and <= Limits.MaxKeyBytes } key && key.AsSpan().StartsWith(_plan.Prefix))
-            {
-                _kept += _importer.Keys.Add(Key.From(key), isImported: false) ? 1 : 0;
-            }
-        }
-    }
-
-    private void ThrowIfExcerpt(ImportRecord record)
-    {
-        if (record.IsExcerpt && _plan.DeletesMissing)
-        {
-            throw new InvalidDataException($"{_plan.Name} has rows or changes as 'qs scan' and 'qs watch' print them, "
-                + "perhaps not of all keys. --delete-missing needs what 'qs export' writes.");
-        }
-
-        if (record.IsChange && _plan.IsDryRun)
-        {
-            throw new InvalidDataException($"{_plan.Name} has changes as 'qs watch' prints them. --dry-run needs rows.");
-        }
-    }
-
-    private static bool IsExpired(ImportRecord record) => record.Expires is { } end && end <= TimeProvider.System.GetUtcNow();
-
-    private ImportRow ToRow(ImportRecord record)
-    {
-        var mutation = record.Event switch
-        {
-            ImportEvent.Put when !IsExpired(record) => Mutation.Put(record.Key, record.Value, record.Metadata),
-            ImportEvent.PrefixDeleted => Mutation.DeletePrefix(record.Key),
-            _ => Mutation.Delete(record.Key),
-        };
-        return new(mutation, _last) { Expires = record.Expires, IsOrdered = record.IsChange };
-    }
-
-    /// <summary>A file that is empty or still being written, or the error page of a download, must not replace a list.</summary>
-    private async Task ThrowIfIncompleteAsync((long, DateTime) begun)
-    {
-        var problem = _plan switch
-        {
-            _ when StateOf(_input) != begun => "was changed while it was read",
-            _ when _last < _plan.From => $"has nothing from {_plan.Unit} {_plan.From} on. Check --from",
-            { DeletesMissing: false } => null,
-            _ when _importer.Keys.Count == _kept => "has no records, so it would delete all keys",
-            _ => null,
-        };
-        if (problem is null && _plan.DeletesMissing && (_firstKeyless is not null || MayBeMessage))
-        {
-            await _importer.FlushAsync();
-            var (stored, missing, _) = await _importer.Keys.FindMissingAsync(_run.Cancellation);
-            if (_firstKeyless is { } line && missing > 0)
-            {
-                problem = $"lacks {Wording.English.Count(missing, "stored key")}, and may have one in {_plan.Unit} {line}, whose key cannot "
-                    + $"be read. Correct or remove that {_plan.Unit}, or import without --delete-missing";
-            }
-            else if (MayBeMessage && missing == stored && missing > _importer.Keys.Count)
-            {
-                problem = $"is very short, and has none of the {stored} stored keys. Did its download fail? "
-                    + "If it is meant, add --override-guard, or import it without --delete-missing first";
-            }
-        }
-
-        if (problem is not null)
-        {
-            throw new InvalidDataException($"{_plan.Name} {problem}. Nothing was changed.");
-        }
-    }
-
-    private bool MayBeMessage => _plan is { IsTable: true, OverridesGuard: false } && _importer.Keys.Count <= MessageLines;
 
     /// <summary>A dry run lists its differences before it fails.</summary>
     private async Task CheckAsync()
@@ -264,7 +137,8 @@ internal sealed class ImportRun
             await _importer.CheckAsync();
 
             // The hub judges the values of one revision before it writes any.
-            if (!_plan.OverridesGuard && _importer.List is { Count: > 0, Batches: null } list && (!_plan.Writes || list.Reason != BatchReason.None))
+            if (!_plan.OverridesGuard && _importer.List is { Count: > 0, Batches: null } list
+                && (!_plan.Writes || list.Reason != BatchReason.None))
             {
                 _progress.Clear();
                 await StoredGuards.CheckAsync(_run, _keyspace, list);
@@ -320,7 +194,8 @@ internal sealed class ImportRun
         }
         catch (JsonException e)
         {
-            throw new InvalidDataException($"{_plan.Name} is not valid JSON, or was truncated, after record {_last}: {e.Message.Split(". ")[0]}.", e);
+            throw new InvalidDataException(
+                $"{_plan.Name} is not valid JSON, or was truncated, after record {_rows.Last}: {e.Message.Split(". ")[0]}.", e);
         }
         catch (FormatException e)
         {
@@ -331,11 +206,12 @@ internal sealed class ImportRun
         catch (DecoderFallbackException e)
         {
             throw new InvalidDataException(
-                $"{_plan.Name} is not text in the encoding that its byte-order mark or --encoding names, somewhere after line {_last}.", e);
+                $"{_plan.Name} is not text in the encoding that its byte-order mark or --encoding names, "
+                + $"somewhere after line {_rows.Last}.", e);
         }
         catch (InvalidDataException e)
         {
-            throw new InvalidDataException($"{_plan.Name} cannot be read after line {_last}: {e.Message}", e);
+            throw new InvalidDataException($"{_plan.Name} cannot be read after line {_rows.Last}: {e.Message}", e);
         }
     }
 

@@ -272,8 +272,8 @@ internal sealed class Importer : IAsyncDisposable
     {
         var name = _keyspace.Name.Value;
         if (GuardReads.FindOwnKeyspace(_keyspace) is { } own
-            && await new RolloutClient(own.Client).FindAsync(name, ReadOptions.Session, _cancellation).ConfigureAwait(false) is var (staged, _)
-            && name != RolloutNames.Next(staged))
+            && await new RolloutClient(own.Client).FindAsync(name, ReadOptions.Session, _cancellation).ConfigureAwait(false)
+                is var (staged, _) && name != RolloutNames.Next(staged))
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.GuardRefused,

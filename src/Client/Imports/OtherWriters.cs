@@ -4,7 +4,8 @@ namespace Quicksilver.Client;
 
 /// <summary>Makes a keyspace equal to the input of a replacement, whatever others write between the comparison and the commit.</summary>
 internal sealed class OtherWriters(
-    IKeyspace keyspace, StoredRows stored, Importer importer, DeletionCheck deletions, ImportSettings settings, CancellationToken cancellation)
+    IKeyspace keyspace, StoredRows stored, Importer importer, DeletionCheck deletions, ImportSettings settings,
+    CancellationToken cancellation)
 {
     /// <param name="write">Writes the list of the importer.</param>
     public async Task WriteOverAsync(LogPosition start, Func<Task> write)

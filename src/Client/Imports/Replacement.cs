@@ -71,7 +71,8 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
         if (!options.KeepMissing && importer.Keys.Count == 0)
         {
             throw new ArgumentException(
-                "There are no rows, so no key was deleted. To delete all keys on purpose, delete the prefix or the keyspace.", nameof(rows));
+                "There are no rows, so no key was deleted. To delete all keys on purpose, delete the prefix or the keyspace.",
+                nameof(rows));
         }
 
         await importer.CheckAsync().ConfigureAwait(false);

@@ -44,7 +44,8 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         Assert.Equal("", await node.RowsAsync(keyspace));
 
         var read = await ImportAsync(keyspace, rows, "--format", "json");
-        Assert.Equal((ExitCodes.Ok, "Imported 3,000 records (3,000 new, 0 changed), in several transactions, because the input is a pipe.\n"),
+        Assert.Equal(
+            (ExitCodes.Ok, "Imported 3,000 records (3,000 new, 0 changed), in several transactions, because the input is a pipe.\n"),
             (read.Code, read.Output));
     }
 
@@ -52,14 +53,15 @@ public sealed class ImportTests(LiveNode node) : IDisposable
     public async Task Equal_complaints_are_said_a_few_times_and_counted()
     {
         var keyspace = await node.KeyspaceAsync();
-        var run = await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)) + Row("good", "1"), "--skip-bad-rows");
+        var table = "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000));
+        var run = await ImportAsync(keyspace, table + Row("good", "1"), "--skip-bad-rows");
         Assert.Equal(ExitCodes.Ok, run.Code);
         var lines = run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.InRange(lines.Length, 2, 8);
         Assert.StartsWith("qs: line 1 is left out: ", lines[0], StringComparison.Ordinal);
         Assert.Matches("^qs: [0-9,]+ more lines", lines[^1]);
         Assert.Equal("Imported 1 record (1 new, 0 changed). Skipped 5,001 lines that cannot be imported.\n", run.Output);
-        Assert.Equal(5_002, (await ImportAsync(keyspace, "key,value\n" + string.Concat(Enumerable.Repeat("a,1\n", 5_000)), "--json", "--skip-bad-rows")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+        Assert.Equal(5_002, (await ImportAsync(keyspace, table, "--json", "--skip-bad-rows")).Output.Count(letter => letter == '\n'));
     }
 
     [Fact]
@@ -168,7 +170,8 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         var file = _directory.Sub("rows");
         await File.WriteAllTextAsync(file, Row("c", "3") + "bad\n", Stop);
         using var output = new Listener(_ => File.AppendAllText(file, Row("b", "2")));
-        var (_, errors) = await node.QsAsync(new Surroundings(output, TextWriter.Null), "import", keyspace, file, "--skip-bad-rows", "--json");
+        var (_, errors) = await node.QsAsync(
+            new Surroundings(output, TextWriter.Null), "import", keyspace, file, "--skip-bad-rows", "--json");
         Assert.Contains("was changed while it was read", errors, StringComparison.Ordinal);
         Assert.Equal("", await node.RowsAsync(keyspace));
     }
@@ -232,7 +235,9 @@ public sealed class ImportTests(LiveNode node) : IDisposable
         using var interrupt = new CancellationTokenSource();
         using var output = new Listener(_ => interrupt.Cancel());
         using var file = new MemoryStream(Encoding.UTF8.GetBytes("bad\n" + string.Concat(Enumerable.Range(0, 1_500).Select(i => Row($"k{i}", "v")))));
-        var (code, _) = await node.QsAsync(new Surroundings(output, TextWriter.Null) { Input = () => file, Interrupted = interrupt.Token }, "import", keyspace, "-", "--json", "--skip-bad-rows");
+        var (code, _) = await node.QsAsync(
+            new Surroundings(output, TextWriter.Null) { Input = () => file, Interrupted = interrupt.Token },
+            "import", keyspace, "-", "--json", "--skip-bad-rows");
         Assert.Equal(ExitCodes.Error, code);
         Assert.Equal("", await node.RowsAsync(keyspace));
     }

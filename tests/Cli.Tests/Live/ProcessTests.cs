@@ -28,11 +28,15 @@ public sealed class ProcessTests(LiveNode node)
             until test -e seen; do sleep 0.1; done
             kill -INT $import; wait $import; echo $?; cat out err
             """, Stop);
-        await Eventually.TrueAsync(async () => run.IsCompleted || await node.RowsAsync(keyspace) != "", "the row that came", Stop, TimeSpan.FromSeconds(60));
+        await Eventually.TrueAsync(
+            async () => run.IsCompleted || (await node.QsAsync("get", keyspace, "a")).Code == 0, "the row that came", Stop);
         await File.WriteAllTextAsync(directory.Sub("seen"), "", Stop);
         Assert.Equal(
             "1\nThe import did not finish. It imported 1 record (1 new, 0 changed).\n"
-                + "qs: The import has processed everything before line 2. To resume it, add --from 2\nqs: interrupted\n",
+                + "qs: Tables and settings of these keys wait until the load is complete.\n"
+                + "qs: The import has processed everything before line 2. To resume it, add --from 2\n"
+                + "qs: Tables, settings and flags of these keys wait until you repeat the load, "
+                + $"or run 'qs keyspace accept-load {keyspace}'.\nqs: interrupted\n",
             (await run).Output);
     }
 

@@ -126,7 +126,7 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
               { "key": "Db", "value": "{\"uri\":\"x\"}", "content_type": "application/vnd.microsoft.appconfig.keyvaultref+json;charset=utf-8" },
               { "key": ".appconfig.featureflag/Beta", "value": "{}" }, { "key": "a", "value": "1" } ] }
             """, "--format", "kvset");
-        Assert.Equal((ExitCodes.Error, "a=1"), (run.Code, await KeysAsync(keyspace)));
+        Assert.Equal((ExitCodes.Ok, "a=1"), (run.Code, await KeysAsync(keyspace)));
         Assert.Contains("'Db' is a reference to Key Vault", run.Errors, StringComparison.Ordinal);
         Assert.Contains("--format kvsetflags", run.Errors, StringComparison.Ordinal);
     }

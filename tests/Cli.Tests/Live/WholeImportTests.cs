@@ -18,7 +18,8 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         ["column"] = (Table(40, "net"), "", ExitCodes.Guarded, "lacks the column 'price'", "--drop-column price"),
         ["limit"] = (Table(10, "price"), "", ExitCodes.Guarded, "lacks 30 of 40 keys", "--max-delete 100%"),
         ["deletes"] = (Table(34, "price"), "--deletes 10%", ExitCodes.Guarded, "6 keys would be deleted at once", "--override-guard"),
-        ["value"] = (Table(39, "price") + $"40,{new string('x', 999)},1\n", "--size-change 2", ExitCodes.Guarded, "of '40'", "--override-guard"),
+        ["value"] =
+            (Table(39, "price") + $"40,{new string('x', 999)},1\n", "--size-change 2", ExitCodes.Guarded, "of '40'", "--override-guard"),
     };
 
     public static MatrixTheoryData<string, string> Refusals => new(s_refusals.Keys, ["", " --batch 5"]);
@@ -118,7 +119,8 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         await QsAsync("import KS ~/rows.csv");
         Write("rows.csv", "key,value\n" + Lines(100, 11_000, "b"));
         Assert.EndsWith("deleted 99 keys, in one transaction.\n", (await QsAsync($"{Replace} --yes")).Output, StringComparison.Ordinal);
-        var revisions = Node.Client.Keyspace(Name).ScanKeysAsync(new() { Read = ReadOptions.Linearizable }, Stop).Select(row => row.Revision);
+        var revisions = Node.Client.Keyspace(Name).ScanKeysAsync(new() { Read = ReadOptions.Linearizable }, Stop)
+            .Select(row => row.Revision);
         Assert.Single(await revisions.Distinct().ToListAsync(Stop));
     }
 

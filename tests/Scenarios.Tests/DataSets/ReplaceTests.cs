@@ -193,7 +193,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
         {
             var dry = await Assert.ThrowsAsync<QuicksilverException>(() => keys.ReplaceAsync(Rows(7), new() { DryRun = true }, Stop));
             Assert.Equal((real.Code, real.Reasons), (dry.Code, dry.Reasons));
-            Assert.All([real, dry], e => Assert.Contains("3 keys would be deleted at once, more than 2", e.Message, StringComparison.Ordinal));
+            Assert.All([real, dry], e => Assert.Matches("3 keys would be deleted at once, more than 2", e.Message));
         }
     }
 
