@@ -65,8 +65,15 @@ public sealed class SerializerTests : IDisposable
         new ScanRequest(default, default, default, default, 0, default), new ScanAnswer(ReadStatus.Invalid, Context, Bytes, Bytes, "problem"),
         new WatchRequest(Requirement, Bytes, Position, 9, TimeSpan.FromSeconds(3)) { WithAuthors = true, MorePrefixes = Bytes }, new WatchRequest(default, default, null, 0, default),
         new WatchAnswer(ReadStatus.TooOld, Context, Bytes, Position, new(4), "problem") { Authors = Bytes, Guards = Bytes, HasMorePrefixes = true }, new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null),
-        new HistoryRequest(Requirement, Bytes, HistoryFlags.Prefix, new(9), new(8), 7) { Time = new(6), Start = Bytes }, new HistoryRequest(default, default, default, null, default, 0),
-        new HistoryAnswer(ReadStatus.TooOld, Context, Bytes, Bytes, new(9), new(8), HistoryEnd.Log, new(7), "problem") { Skew = TimeSpan.FromDays(30), CompleteFrom = new(5) },
+        new HistoryRequest(Requirement, Bytes, HistoryFlags.Prefix, new(9), new(8), 7)
+        {
+            Time = new(6), Start = Bytes, TakesPages = true, Versions = Bytes,
+        },
+        new HistoryRequest(default, default, default, null, default, 0),
+        new HistoryAnswer(ReadStatus.TooOld, Context, Bytes, Bytes, new(9), new(8), HistoryEnd.Log, new(7), "problem")
+        {
+            Skew = TimeSpan.FromDays(30), CompleteFrom = new(5), NextKey = Bytes,
+        },
         new ResolveAnswer(ReadStatus.Ok, Context, Keyspace, "problem") { Corrections = "5 6" },
         new ResolveAnswer(ReadStatus.KeyspaceNotFound, Context, null, null),
         new ListKeyspacesRequest(Requirement, KeyspaceName.Parse("a"), 5), new ListKeyspacesRequest(Requirement, null, 5),

@@ -32,6 +32,9 @@ internal sealed class PastNode : INodeCalls, ILink, IHubReader
 
     public bool IsCutOff { get; set; }
 
+    /// <summary>As a node of 0.7, which answers that it does not know the flag.</summary>
+    public bool RejectsVersions { get; set; }
+
     /// <summary>A client of this node, in the way that applications have one.</summary>
     /// <param name="principal">Whom it is for; null for one with a certificate.</param>
     public QuicksilverClient Connect(TimeProvider time, string? principal = null) =>
@@ -50,6 +53,11 @@ internal sealed class PastNode : INodeCalls, ILink, IHubReader
     public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
     {
         Asked++;
+        if (RejectsVersions && request.Flags.HasFlag(HistoryFlags.Versions))
+        {
+            request = request with { Flags = (HistoryFlags)128 };
+        }
+
         return _history.ReadAsync(
             keyspace, request,
             (asked, _, stop) =>

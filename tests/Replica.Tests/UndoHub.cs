@@ -36,6 +36,9 @@ internal sealed class UndoHub : IAsyncDisposable
 
     public QuicksilverClient Client { get; private set; }
 
+    /// <summary>The node of the client that was connected last.</summary>
+    public PastNode Node { get; private set; } = null!;
+
     public IKeyspace Flags => Client.Keyspace("flags");
 
     public Revision Revision => Hub.Store.Progress.Position.Revision;
@@ -43,7 +46,7 @@ internal sealed class UndoHub : IAsyncDisposable
     public Func<bool> IsDiskLow { get; set; } = () => false;
 
     /// <param name="principal">Null for a client with a certificate.</param>
-    public QuicksilverClient Connect(string? principal = null) => new PastNode(Hub.Store, Time, apply: Apply).Connect(TimeProvider.System, principal);
+    public QuicksilverClient Connect(string? principal = null) => (Node = new(Hub.Store, Time, apply: Apply)).Connect(TimeProvider.System, principal);
 
     /// <summary>The client uploads the parts of a large value at the same time.</summary>
     private CommitOutcome[] Apply(IReadOnlyList<ReadOnlyMemory<byte>> commands)

@@ -71,7 +71,7 @@ public sealed class StagedUndoTests(LiveNode node) : KeyspaceStory(node)
         }
 
         await BeginAsync();
-        await QsAsync("rollout set KS --freeze false --bake 0s");
+        await QsAsync("rollout set KS --freeze false --bake 0s --timed");
         var good = await ServeAsync("good");
         await ServeAsync("bad");
         await QsAsync("rollout set KS --freeze");

@@ -223,7 +223,7 @@ public sealed class TakeBackTests(CompanySite company, Browser browser)
     private async Task<string> GetAsync(string key) => (await company.Cluster.RunAsync($"get {key}")).Trim();
 
     private async Task<IEnumerable<string>> ValuesAsync(string keyspace) => (await company.Cluster.RunAsync($"export {keyspace}"))
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))
+        .Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonElement.Parse(line))
         .Where(row => row.TryGetProperty("value", out _)).Select(row => $"{row.GetProperty("value")}");
 
     /// <summary>The outcomes that the dashboard has logged for the person on call.</summary>
