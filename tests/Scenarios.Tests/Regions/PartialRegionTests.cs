@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Storage;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -17,6 +18,25 @@ public sealed class PartialRegionTests
 
     private static Subscription Of(params string[] patterns) =>
         Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription : throw new ArgumentException(problem);
+
+    [Fact]
+    public async Task The_audit_of_a_held_keyspace_continues_at_the_hub_and_lists_the_own_part_without_the_hub()
+    {
+        await using var cluster = await LiveCluster.StartAsync(Stop, change: settings =>
+            settings.NodeId.Value == "eu" ? settings with { Keyspaces = Of("route-*") } : settings);
+        await using var hub = cluster.Connect("hub");
+        await hub.Catalog.CreateAsync("route-a", cancellation: Stop);
+        await hub.Keyspace("route-a").PutAsync("early", "a", cancellation: Stop);
+        var late = await hub.Keyspace("route-a").PutAsync("late", "a", cancellation: Stop);
+        await cluster.LevelAsync("eu", Stop);
+        cluster["eu"].Store.CutLog(late.Revision, Stop);
+        Assert.Matches("^[^\n]*\tearly\n[^\n]*\tlate\n$", (await cluster.QsAsync("eu", "audit", "route-a")).Output);
+
+        await cluster.StopAsync("hub");
+        var run = await cluster.QsAsync("eu", "audit", "route-a", "--timeout", "3");
+        Assert.Matches("^[^\n]*\tlate\n$", run.Output);
+        Assert.Contains($"changes before revision {late.Revision} are not listed", run.Errors, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task A_region_that_holds_some_keyspaces_serves_them_and_nothing_else_and_takes_others_in_while_it_serves()
