@@ -292,7 +292,8 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
         printer.PrintOutcome("conditionFailed", list.Written > 0 ? "partly applied" : "rejected", revision);
         var done = list.Written > 0 ? $"Only {English.Count(list.Written, "key was", "keys were")} applied" : "Nothing was changed";
-        await run.Errors.WriteLineAsync($"qs: '{changed}' was written while the command ran. {done}. Run it again. {mark.Advice}".TrimEnd());
+        await run.Errors.WriteLineAsync(
+            $"qs: '{changed}' was written while the command ran. {done}. Run it again. {mark.Advice}".TrimEnd());
         return ExitCodes.ConditionFailed;
     }
 

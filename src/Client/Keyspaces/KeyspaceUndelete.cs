@@ -125,7 +125,8 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
         }
 
         throw new QuicksilverException(
-            QuicksilverErrorCode.Overloaded, $"Other writers keep creating the same keys in keyspace '{into}'. Stop them, and run it again.",
+            QuicksilverErrorCode.Overloaded,
+            $"Other writers keep creating the same keys in keyspace '{into}'. Stop them, and run it again.",
             WriteOutcome.NotCommitted);
     }
 

@@ -40,8 +40,9 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         options.WithInitialState ? LoadAndFollowAsync(cancellation) : FollowAsync(options.From, options.From is not null, Revision.None, cancellation);
 
     /// <summary>
-    /// Invariant: each page is of one keyspace and history, at a revision from the start of the watch to that of the last. A key that does not change between these
-    /// is right in its page; for any other key the last change decides. So the pages and then all changes up to the last page's revision are exactly that revision.
+    /// Invariant: each page is of one keyspace and history, at a revision from the start of the watch to that of the last. A key
+    /// that does not change between these is right in its page; for any other key the last change decides.
+    /// So the pages and then all changes up to the last page's revision are exactly that revision.
     /// </summary>
     private async IAsyncEnumerable<WatchEvent> LoadAndFollowAsync([EnumeratorCancellation] CancellationToken cancellation)
     {

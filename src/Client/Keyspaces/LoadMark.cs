@@ -48,7 +48,7 @@ internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, 
         }
     }
 
-    /// <summary>For each load that is complete: it may repeat one that has stopped. Throws only if this load has marked its prefix.</summary>
+    /// <summary>For each complete load: it may repeat one that has stopped. Throws only if this load has set the mark.</summary>
     public async Task EndAsync(CancellationToken cancellation)
     {
         try
@@ -62,7 +62,8 @@ internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, 
         catch (QuicksilverException e)
         {
             throw new QuicksilverException(
-                e.Code, $"All keys are written, but the hub has not confirmed the end of the load ({e.Code}). {Advice}", WriteOutcome.Committed, e);
+                e.Code, $"All keys are written, but the hub has not confirmed the end of the load ({e.Code}). {Advice}",
+                WriteOutcome.Committed, e);
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Quicksilver.Model;
 
-/// <summary>What fills a prefix. Only a load of the same kind ends an unfinished one, so an import does not cut an undelete short.</summary>
+/// <summary>What fills a prefix. Only a load of the same kind ends an unfinished one, so an import cannot end an undelete.</summary>
 internal enum LoadKind : byte
 {
     Import = 1,

@@ -61,8 +61,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         if (request.After is not { } after)
         {
             return WithStaleness(await reads.AnswerAsync(
-                request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request, prefixes), hub, Refuse,
-                cancellation).ConfigureAwait(false));
+                request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request, prefixes),
+                hub, Refuse, cancellation).ConfigureAwait(false));
         }
 
         var start = time.GetTimestamp();

@@ -463,8 +463,8 @@ public sealed class EntryApplier
     }
 
     private CommitOutcome PutKeyspace(
-        KeyspaceName name, KeyspaceSettings settings, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now,
-        LoadKind? load = null)
+        KeyspaceName name, KeyspaceSettings settings, OperationId operationId, ChainHash requestHash, ReadOnlySpan<byte> principal,
+        LogTime now, LoadKind? load = null)
     {
         var known = _batch.FindKeyspace(name);
         var row = CatalogRow.Write(known?.Id ?? _batch.NextKeyspace, settings, known?.CreatedAt ?? _batch.Revision.Next);
