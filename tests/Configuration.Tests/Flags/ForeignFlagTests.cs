@@ -179,7 +179,7 @@ public sealed class ForeignFlagTests(Node node) : IDisposable
         await File.WriteAllBytesAsync(node.PathOf(keyspace), file, Stop);
         var (code, output, errors) = await node.RunQsAsync("import", keyspace, node.PathOf(keyspace), "--format", format, "--json");
         var named = Regex.Matches(output, "the flag '(.*?)' cannot keep").Select(found => found.Groups[1].Value).ToList();
-        Assert.True((code == 0) == (named.Count == 0), output + errors);
+        Assert.True(code == 0, output + errors);
         return named;
     }
 

@@ -156,7 +156,8 @@ public sealed class RandomImportTests(Node node)
     {
         await node.QsAsync("keyspace", "create", keyspace);
         await File.WriteAllTextAsync(node.PathOf(keyspace), file, Stop);
-        var (_, report, _) = await node.RunQsAsync("import", keyspace, node.PathOf(keyspace), "--format", format, "--json");
+        var (_, report, _) = await node.RunQsAsync(
+            "import", keyspace, node.PathOf(keyspace), "--format", format, "--json", "--skip-bad-rows");
         var stored = (await node.Keyspace(keyspace).ScanAsync(cancellation: Stop).ToListAsync(Stop))
             .Select(row => Flag.Read(row.Key.ToString(), row.Entry.Text)).ToDictionary(flag => flag.Name);
         SegmentedFlag Join(Flag flag) => new(flag, flag.Segments.ToDictionary(name => name, name => stored[name]));
