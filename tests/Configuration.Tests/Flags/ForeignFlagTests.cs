@@ -127,7 +127,7 @@ public sealed class ForeignFlagTests(Node node) : IDisposable
         Assert.NotEqual(0, (await node.RunQsAsync("apply", "export", node.PathOf("export.json"), "--format", "unleash", "--owner", "team")).ExitCode);
         var (code, _, errors) = await node.RunQsAsync("import", "export", node.PathOf("export.json"), "--format", "unleash");
 
-        Assert.NotEqual(0, code);
+        Assert.Equal(0, code);
         Assert.Matches("(?s)'random'.*sticks to 'random'.*'child'.*depends on.*'pro'.*/api/client/features.*drawn anew.*attribute 'country'", errors);
         Assert.Matches(
             @"(?s)50 % of the segment sale and 20 % of the segment sale~2 .*The variant a is for 25 %.*country is DE\..*country is not DE \(or is missing\)",
