@@ -10,13 +10,14 @@ namespace Quicksilver.Cluster.Tests;
 /// <summary>
 /// Goal: whatever happens to the leader, clients see one copy of each key, and the logs have everything they were told, once. Method:
 /// many clients on few keys over all hub nodes; leaders are killed, paused, cut off in one direction and restarted meanwhile; the
-/// history and the logs are checked.
+/// history and the logs are checked. Two more clients replace one list with bulk transactions, and read it.
 /// </summary>
 [Collection(Alone.Name)]
 [Trait(Tier.Name, Tier.Proof)]
 public sealed class HistoryTests
 {
     private const int Clients = 32;
+    private const int ListClients = 2;
     private const int Keys = 10;
     private const int OperationsOfARound = 25_000;
 
@@ -40,6 +41,7 @@ public sealed class HistoryTests
         await using var cluster = await ProcessCluster.StartAsync(Stop, regions: [], network: network);
         await using var setUp = cluster.Connect(TimeSpan.FromSeconds(60));
         await setUp.Catalog.CreateAsync("history", cancellation: Stop);
+        await setUp.Catalog.CreateAsync(ListClient.Keyspace, cancellation: Stop);
         var history = new ConcurrentQueue<Operation>();
         var acknowledged = new ConcurrentQueue<AcknowledgedWrite>();
         using var enough = new CancellationTokenSource();
@@ -50,6 +52,9 @@ public sealed class HistoryTests
         {
             var clients = Enumerable.Range(0, Clients)
                 .Select(client => Task.Run(() => AskAsync(links[client % links.Count], client, new Random(client), history, acknowledged, enough.Token), Stop)).ToList();
+            clients.AddRange(Enumerable.Range(0, ListClients).Select(client =>
+                new ListClient(links[client].Keyspace(ListClient.Keyspace), client, history, acknowledged)
+                    .RunAsync(ListClients, enough.Token)));
             for (var round = 0; round < rounds; round++)
             {
                 await ProgressAsync(history, (int)((long)operations * (round + 1) / (rounds + 1)), clients);

@@ -41,7 +41,7 @@ public sealed class ProcessCluster : IAsyncDisposable
     public string Sub(string name) => _directory.Sub(name);
 
     /// <summary>What a client of this cluster shows; null while a node has no TLS.</summary>
-    private string? Certificate => Nodes.Layout.Nodes.All(node => node.Certificate is not null) ? Nodes.Administrator : null;
+    public string? Certificate => Nodes.Layout.Nodes.All(node => node.Certificate is not null) ? Nodes.Administrator : null;
 
     /// <param name="network">Where the hub nodes are to be; null for this machine's loopback.</param>
     /// <param name="under">A command to start each node under; null for none.</param>

@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster.Tests;
 using Quicksilver.Model;
+using Quicksilver.Testing.Checkers;
 
 if (args is ["--fragile", var node, var settings])
 {
@@ -13,6 +16,18 @@ if (args is ["--fragile", var node, var settings])
 if (args is ["--table", var address, var table])
 {
     await TableApplication.RunAsync(address, table);
+    return;
+}
+
+if (args is [("--list-job" or "--list-reader") and var role, var listGateway, var name, var keys, var valueBytes, var certificate])
+{
+    var list = new VersionedList(int.Parse(keys, CultureInfo.InvariantCulture), int.Parse(valueBytes, CultureInfo.InvariantCulture));
+    var options = new QuicksilverClientOptions { Gateways = { listGateway }, Certificate = certificate is "" ? null : certificate };
+    await using var client = new QuicksilverClient(options, TimeProvider.System, NullLoggerFactory.Instance);
+    static void Print(ListRead read) => Console.WriteLine($"{read.Reader} {read.Version} {read.Revision.Value} {read.Mixture}");
+    await (role == "--list-job"
+        ? ListJobProgram.RunAsync(client.Keyspace(name), list)
+        : new ListReading(client.Keyspace(name), list, Print, CancellationToken.None).RunAsync());
     return;
 }
 

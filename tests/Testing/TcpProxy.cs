@@ -36,6 +36,7 @@ public sealed class TcpProxy : IAsyncDisposable
     private volatile Settings _settings = new(ProxyMode.Open, ProxyMode.Open, TimeSpan.Zero, 0, new());
     private int _accepted;
     private long _toClients;
+    private long _toServers;
 
     public TcpProxy(int target)
     {
@@ -62,6 +63,9 @@ public sealed class TcpProxy : IAsyncDisposable
 
     /// <summary>Bytes that servers sent to clients so far.</summary>
     public long BytesToClients => Interlocked.Read(ref _toClients);
+
+    /// <summary>Bytes that clients sent to servers so far.</summary>
+    public long BytesToServers => Interlocked.Read(ref _toServers);
 
     /// <param name="delay">Of every byte, one way.</param>
     /// <param name="bytesPerSecond">What the line carries each way, for each connection; 0 for no limit.</param>
@@ -143,7 +147,7 @@ public sealed class TcpProxy : IAsyncDisposable
             await pair.Server.ConnectAsync(IPAddress.Loopback, Route?.Invoke(Accepted) ?? Target, _stop.Token);
             Task[] pumps =
             [
-                PumpAsync(pair.Client, pair.Server, settings => settings.ToServer, _ => { }),
+                PumpAsync(pair.Client, pair.Server, settings => settings.ToServer, length => Interlocked.Add(ref _toServers, length)),
                 PumpAsync(pair.Server, pair.Client, settings => settings.ToClient, length => Interlocked.Add(ref _toClients, length)),
             ];
             if ((await Task.WhenAny(pumps)).IsFaulted)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Copies;
@@ -13,7 +14,10 @@ internal static class ScaleBench
     };
 
     public static Command Command() =>
-        new("scale", "Measures large stores, long distances and many regions.") { s_data, Far(), Size(), Regions(), Rights(), Pages() };
+        new("scale", "Measures large stores, long distances and many regions.")
+        {
+            s_data, Far(), Size(), Regions(), Rights(), Pages(), Lists(),
+        };
 
     private static Command Far()
     {
@@ -75,6 +79,20 @@ internal static class ScaleBench
             new("dashboard", "The time to open pages with 100,000 keys and 330 regions. Needs chromium-headless-shell.") { earlier, pairs },
             (parsed, data, stop) => new DashboardPages(
                 parsed.GetValue(earlier) ?? Repository.PathOf(), Path.Combine(data, "cluster"), parsed.GetValue(pairs), stop).RunAsync());
+    }
+
+    private static Command Lists()
+    {
+        var earlier = new Option<string?>("--earlier")
+        {
+            Description = "A checkout to compare with, whose node and qs are built in Release.",
+        };
+        var keys = new Option<int>("--keys") { Description = "Of the list.", DefaultValueFactory = _ => Limits.MaxBulkMutations };
+        var rounds = new Option<int>("--rounds") { Description = "Runs of each build.", DefaultValueFactory = _ => 3 };
+        return With(
+            new("lists", "Import and undo of a list as one revision, and reads and a kill switch beside it.") { earlier, keys, rounds },
+            (parsed, data, stop) =>
+                new ListJobs(data, parsed.GetValue(keys), stop).RunAsync(parsed.GetValue(earlier), parsed.GetValue(rounds)));
     }
 
     private static Command With(Command command, Func<ParseResult, string, CancellationToken, Task> run)
