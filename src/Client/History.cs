@@ -43,7 +43,8 @@ public interface IKeyspaceHistory
 
     /// <summary>
     /// Finds out what has to change so that all keys with a prefix, empty for all keys, are again what they were at a revision. Changes nothing. Fails with
-    /// TooOld if the change log does not reach back to the revision, and with InvalidRequest if more than 1,000,000 keys were changed since.
+    /// TooOld if the change log does not reach back to the revision, and with InvalidRequest if more than 1,000,000 keys
+    /// were changed since.
     /// </summary>
     /// <remarks>
     /// For <c>NAME.next</c> of a staged keyspace, the keys go back to what the stable copy served at the revision, which needs the right
@@ -57,13 +58,15 @@ public interface IKeyspaceHistory
         PlanUndoAsync(Encoding.UTF8.GetBytes(prefix), to, cancellation);
 
     /// <summary>
-    /// Does what a plan says, at one revision if it has at most 250,000 keys and 100 MiB. A key that was changed after the plan was made is never overwritten:
+    /// Does what a plan says, at one revision if it has at most 250,000 keys and 100 MiB.
+    /// A key that was changed after the plan was made is never overwritten:
     /// the result is ConditionFailed then. A value with a time to live gets the time it has left; if none is left, the key is deleted.
     /// Metadata comes back too, except the mark of <c>qs apply</c>. A hub below feature level 10 takes only 1,000 keys and 4 MiB at once,
     /// and gets a larger undo as with <paramref name="inParts"/>.
     /// </summary>
     /// <param name="inParts">
-    /// Write a larger undo in batches. Others can see the states between them. What was committed stays if a later one fails: the exception then has the
+    /// Write a larger undo in batches. Others can see the states between them.
+    /// What was committed stays if a later one fails: the exception then has the
     /// outcome Committed, or Unknown for the later one, and says how much was done. False: fail with InvalidRequest before anything is changed.
     /// </param>
     ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts = false, CancellationToken cancellation = default);

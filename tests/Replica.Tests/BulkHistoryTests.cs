@@ -66,7 +66,8 @@ public sealed class BulkHistoryTests : IAsyncDisposable
         var (first, second) = (await WriteAsync("first", Many), await WriteAsync("second", Many));
         foreach (var i in new[] { 0, 5_000, Many - 1 })
         {
-            var versions = await History.ListAsync(KeyOf(i), Stop).Select(version => (version.Revision, version.Entry!.Text)).ToListAsync(Stop);
+            var versions = await History.ListAsync(KeyOf(i), Stop).Select(version => (version.Revision, version.Entry!.Text))
+                .ToListAsync(Stop);
             Assert.Equal([(second, ValueOf("second", i)), (first, ValueOf("first", i))], versions);
         }
 
@@ -96,7 +97,8 @@ public sealed class BulkHistoryTests : IAsyncDisposable
         var newer = await History.AskAsync(default, Keys, null, Revision.None, 10, Stop);
         Assert.Equal((1, HistoryEnd.More, bulk, 0), (CountOf(newer), newer.End, newer.Next, newer.NextKey.Length));
 
-        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => History.AskAsync(default, Keys, bulk, Revision.None, 10, Stop).AsTask());
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(
+            () => History.AskAsync(default, Keys, bulk, Revision.None, 10, Stop).AsTask());
         Assert.Contains($"Revision {bulk} is a bulk transaction", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(Limits.MaxMutations, CountOf(await History.AskAsync("k/0"u8.ToArray(), Keys, bulk, Revision.None, 10, Stop)));
     }
@@ -131,7 +133,7 @@ public sealed class BulkHistoryTests : IAsyncDisposable
     [InlineData(false, 1 << 20)]
     [InlineData(false, 300)]
     [InlineData(true, 1 << 20)]
-    public async Task Values_come_in_the_order_of_their_steps_also_with_little_memory_or_from_a_node_of_the_last_release(bool isOld, int bytes)
+    public async Task Values_come_in_the_order_of_their_steps_also_with_little_memory_or_from_an_older_node(bool isOld, int bytes)
     {
         Revision[] written = [await WriteAsync("0", 40), await WriteAsync("1", 40), await WriteAsync("2", 40), await WriteAsync("3", 40)];
         _hub.Node.RejectsVersions = isOld;

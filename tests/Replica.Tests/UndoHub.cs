@@ -46,7 +46,8 @@ internal sealed class UndoHub : IAsyncDisposable
     public Func<bool> IsDiskLow { get; set; } = () => false;
 
     /// <param name="principal">Null for a client with a certificate.</param>
-    public QuicksilverClient Connect(string? principal = null) => (Node = new(Hub.Store, Time, apply: Apply)).Connect(TimeProvider.System, principal);
+    public QuicksilverClient Connect(string? principal = null) =>
+        (Node = new(Hub.Store, Time, apply: Apply)).Connect(TimeProvider.System, principal);
 
     /// <summary>The client uploads the parts of a large value at the same time.</summary>
     private CommitOutcome[] Apply(IReadOnlyList<ReadOnlyMemory<byte>> commands)

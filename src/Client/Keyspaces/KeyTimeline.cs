@@ -58,7 +58,7 @@ internal sealed class KeyTimeline(List<KeyTimeline.Content> changes)
     }
 
     /// <summary>Reads the timelines of many keys with a prefix back to a revision, and each record once for all of them.</summary>
-    /// <param name="heads">The rows that were read before this call. They count for the keys that have not changed since the revision.</param>
+    /// <param name="heads">Rows that were read before this call, for the keys that have not changed since the revision.</param>
     public static async Task<Dictionary<Key, KeyTimeline>> ReadManyAsync(
         KeyspaceHistory history, ReadOnlyMemory<byte> prefix, Key[] sortedKeys, Revision from, Func<Key, Content?> heads,
         CancellationToken cancellation)

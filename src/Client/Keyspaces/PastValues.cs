@@ -116,7 +116,8 @@ internal sealed class PastValues(KeyspaceHistory history, StagedPast? staged, Ca
             }
         }
 
-        return await Task.WhenAll(versions.Take(SingleReadsAtOnce).Select(version => AskSinglyAsync(source, version))).ConfigureAwait(false);
+        return await Task.WhenAll(versions.Take(SingleReadsAtOnce).Select(version => AskSinglyAsync(source, version)))
+            .ConfigureAwait(false);
     }
 
     /// <summary>A full request ends before its last revision, unless that is its only one.</summary>
@@ -148,7 +149,8 @@ internal sealed class PastValues(KeyspaceHistory history, StagedPast? staged, Ca
         var block = new ByteWriter();
         versions.ForEach(version => VersionBlock.Write(block, version));
         var request = new HistoryRequest(
-            default, new(versions[0].Key.Memory), HistoryFlags.Versions | HistoryFlags.ValuesOnly, versions[^1].Revision, default, versions.Count)
+            default, new(versions[0].Key.Memory), HistoryFlags.Versions | HistoryFlags.ValuesOnly,
+            versions[^1].Revision, default, versions.Count)
         {
             Versions = new(block.WrittenMemory),
         };
@@ -157,7 +159,7 @@ internal sealed class PastValues(KeyspaceHistory history, StagedPast? staged, Ca
         var reader = new ByteReader(answer.Changes.Span);
         do
         {
-            var version = found.Count < versions.Count ? versions[found.Count] : throw reader.Malformed("there are more versions than asked for");
+            var version = found.Count < versions.Count ? versions[found.Count] : throw reader.Malformed("there are too many versions");
             if (reader.ReadVarint() != version.Revision.Value || reader.ReadVarint() != 1
                 || !ReadBlocks.ReadKey(ref reader).SequenceEqual(version.Key.Span))
             {

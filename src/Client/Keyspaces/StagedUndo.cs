@@ -49,8 +49,8 @@ internal sealed class StagedUndo(
             && (unsettled.Contains(key) ? isWrite : !isWrite && present.GetValueOrDefault(key) is { Expires: true }))];
         var inStable = await KeyTimeline.ReadManyAsync(Stable, prefix, traced, to, static _ => null, cancellation).ConfigureAwait(false);
         var inNext = await KeyTimeline.ReadManyAsync(
-            Next, prefix, isWrite ? traced : [], to, key => present.GetValueOrDefault(key) is { } head ? new(head.Revision, head.Hash) : null,
-            cancellation).ConfigureAwait(false);
+            Next, prefix, isWrite ? traced : [], to,
+            key => present.GetValueOrDefault(key) is { } head ? new(head.Revision, head.Hash) : null, cancellation).ConfigureAwait(false);
 
         // Returns null for a key whose former state is not known.
         UndoStep? PlanKey(Key key)

@@ -154,7 +154,8 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
         HistoryAnswer? last = null;
 
         // Only the hub knows what is the newest.
-        var answers = history.ListChangesAsync(prefix, Flags, upTo, after, PageSize, cancellation, upTo is null ? ReadOptions.Linearizable : null);
+        var answers = history.ListChangesAsync(
+            prefix, Flags, upTo, after, PageSize, cancellation, upTo is null ? ReadOptions.Linearizable : null);
         await foreach (var answer in answers.ConfigureAwait(false))
         {
             (from, last) = (from ?? answer.From, answer);

@@ -82,7 +82,8 @@ internal sealed class UndoWriter(KeyspaceHistory history, UndoPlan plan, Cancell
             }
             else
             {
-                await list.AddAsync(new(PutOf(step.Key, entry)) { IfRevision = SeenOf(step), Expires = entry.ExpiresAt }).ConfigureAwait(false);
+                await list.AddAsync(new(PutOf(step.Key, entry)) { IfRevision = SeenOf(step), Expires = entry.ExpiresAt })
+                    .ConfigureAwait(false);
             }
         }
 
@@ -112,7 +113,8 @@ internal sealed class UndoWriter(KeyspaceHistory history, UndoPlan plan, Cancell
     {
         // Large values are uploaded only now, when it is known that all fits.
         Mutation[] mutations = [.. prepared];
-        foreach (var part in Enumerable.Range(0, mutations.Length).Where(i => mutations[i].Kind == MutationKind.PutReference).Chunk(UploadsAtOnce))
+        var large = Enumerable.Range(0, mutations.Length).Where(i => mutations[i].Kind == MutationKind.PutReference);
+        foreach (var part in large.Chunk(UploadsAtOnce))
         {
             await Task.WhenAll(part.Select(async i => mutations[i] = await UploadAsync(mutations[i], stop).ConfigureAwait(false)))
                 .ConfigureAwait(false);
@@ -128,6 +130,7 @@ internal sealed class UndoWriter(KeyspaceHistory history, UndoPlan plan, Cancell
         var value = _large[put.Key].OpenRead();
         await using var closing = value.ConfigureAwait(false);
         var parts = new StreamParts(value, Limits.DefaultPartBytes);
-        return KeyspaceClient.Refer(put, await history.Keyspace.UploadAsync(put.Key, ValueId.New(), parts, null, stop).ConfigureAwait(false));
+        var reference = await history.Keyspace.UploadAsync(put.Key, ValueId.New(), parts, null, stop).ConfigureAwait(false);
+        return KeyspaceClient.Refer(put, reference);
     }
 }

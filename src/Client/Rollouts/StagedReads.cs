@@ -110,7 +110,8 @@ internal sealed class StagedReads(
         var (keys, revision) = (Unpack(next, answer), answer.From);
         while (answer.NextKey.Length > 0)
         {
-            answer = await ReadPastAsync(next, prefix, HistoryFlags.Prefix, new(revision.Value - 1), revision, answer.NextKey).ConfigureAwait(false);
+            answer = await ReadPastAsync(next, prefix, HistoryFlags.Prefix, new(revision.Value - 1), revision, answer.NextKey)
+                .ConfigureAwait(false);
             if (answer.Changes.Length == 0)
             {
                 return await ReadPendingAsync(next.Client, prefix, entry => entry?.Revision == revision).ConfigureAwait(false);
@@ -235,7 +236,10 @@ internal sealed class StagedReads(
         keyspace.ReadAsync(
             (found, node) => node.HistoryAsync(
                 found.Id,
-                new(keyspace.Client.SessionState.Require(s_read), new(key), flags, upTo, after, Limit: 1) { TakesPages = true, Start = start }),
+                new(keyspace.Client.SessionState.Require(s_read), new(key), flags, upTo, after, Limit: 1)
+                {
+                    TakesPages = true, Start = start,
+                }),
             s_read, keyspace.Client.Requests.Begin(), stop);
 
     private static bool IsEmpty(HistoryAnswer answer) => answer is { Changes.Length: 0, End: HistoryEnd.Asked or HistoryEnd.Keyspace };

@@ -132,7 +132,8 @@ internal sealed class UndoRoutes(
             return new(words, new[] { before, after }.Any(entry => entry is not null && ApplyMark.Read(entry.Metadata.Span) is not null));
         }
 
-        var steps = keys.Select(one => new UndoStep(Key.From(one.Key), default, true, one.Version is { } version ? new Revision(version) : null));
+        var steps = keys.Select(
+            one => new UndoStep(Key.From(one.Key), default, true, one.Version is { } version ? new Revision(version) : null));
         var earlier = new PastValues(history, null, query.Cancellation).ReadInOrderAsync([.. steps]);
         await foreach (var part in earlier.Chunk(ReadsAtOnce).ConfigureAwait(false))
         {

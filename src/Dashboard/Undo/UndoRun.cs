@@ -39,7 +39,8 @@ internal sealed class UndoRun(HttpResponse response, LoggedClient client, Keyspa
         {
             throw new BadRequestException(
                 $"Nothing was undone, because the earlier values do not fit one revision, which takes {Limits.MaxBulkBytes >> 20} MiB. "
-                + $"To undo the change in batches, run: qs undo {history.Name} --change {plan.Seen} --in-parts", StatusCodes.Status409Conflict);
+                + $"To undo the change in batches, run: qs undo {history.Name} --change {plan.Seen} --in-parts",
+                StatusCodes.Status409Conflict);
         }
         catch (QuicksilverException e) when (_keys > 0)
         {

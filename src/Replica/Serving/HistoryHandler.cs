@@ -196,10 +196,12 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
     private HistoryAnswer TooOld(View view) => TooOld(view, view.Progress.Oldest);
 
     private HistoryAnswer TooOld(View view, Revision oldest) =>
-        Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {oldest}.") with { Oldest = oldest };
+        Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {oldest}.")
+            with { Oldest = oldest };
 
     private HistoryAnswer Answer(View view, Search search, HistoryEnd end) => new(
-        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory), search.From, search.Next, end, search.Oldest, null)
+        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory),
+        search.From, search.Next, end, search.Oldest, null)
     {
         CompleteFrom = search.CompleteFrom, NextKey = new(search.NextKey),
     };
@@ -338,7 +340,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
                 Next = new(revision.Value - 1);
                 _read += past.Record.MutationBytes.Length;
-                if (found == request.Limit || Changes.Length + _elsewhere >= Limits.MaxBatchBytes || _read >= Limits.MaxReadBytes || --left == 0)
+                if (found == request.Limit || Changes.Length + _elsewhere >= Limits.MaxBatchBytes
+                    || _read >= Limits.MaxReadBytes || --left == 0)
                 {
                     return HistoryEnd.More;
                 }

@@ -5,7 +5,7 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
-/// <summary>Answers <see cref="HistoryFlags.Versions"/> at one View. It reads a record or a bulk part once for all its wanted keys.</summary>
+/// <summary>Answers <see cref="HistoryFlags.Versions"/> at one View. It reads a record or part once for all its keys.</summary>
 /// <param name="readableSince">Returns the revision since which the caller may read all keys with a prefix.</param>
 internal sealed class VersionReader(View view, KeyspaceId keyspace, Func<ReadOnlyMemory<byte>, Revision> readableSince)
 {

@@ -75,11 +75,13 @@ public sealed class StagedUndoTests(LiveNode node) : KeyspaceStory(node)
         var good = await ServeAsync("good");
         await ServeAsync("bad");
         await QsAsync("rollout set KS --freeze");
-        Assert.Equal(Rows, Lines(await QsAsync($"scan KS.next --prefix row/ --at {good} --json")).Count(row => $"{row["value"]}" == "good"));
+        var earlier = Lines(await QsAsync($"scan KS.next --prefix row/ --at {good} --json"));
+        Assert.Equal(Rows, earlier.Count(row => $"{row["value"]}" == "good"));
 
         await QsAsync($"undo KS.next row/ --to {good} --yes");
         var undone = await Next.ScanAsync(new() { Prefix = "row/"u8.ToArray(), Read = ReadOptions.Linearizable }, Stop).ToListAsync(Stop);
-        Assert.Equal(("good", Rows), Assert.Single(undone.GroupBy(row => (row.Entry.Text, row.Entry.Revision), (by, rows) => (by.Text, rows.Count()))));
+        var versions = undone.GroupBy(row => (row.Entry.Text, row.Entry.Revision), (by, rows) => (by.Text, rows.Count()));
+        Assert.Equal(("good", Rows), Assert.Single(versions));
     }
 
     [Fact]
