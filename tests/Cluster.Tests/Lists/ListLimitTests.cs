@@ -154,8 +154,13 @@ public sealed class ListLimitTests : IAsyncDisposable
         var (filler, left) = (Path.Combine(data, "filler"), (long)leftMebibytes << 20);
         var size = new DriveInfo(data).AvailableFreeSpace - left;
         File.OpenHandle(filler, FileMode.CreateNew, FileAccess.Write, preallocationSize: size).Dispose();
+
+        // A node measures its disk every 250 ms, and announces no measurement.
+        var filled = TimeProvider.System.GetTimestamp();
+        await Eventually.TrueAsync(() => TimeProvider.System.GetElapsedTime(filled).TotalSeconds > 1, "a measurement of the disk", Stop);
         await story.ReleaseAsync();
         var write = await story.EndAsync();
+        Assert.True(node != Hub || left >= MinFreeBytes || write.Outcome == WriteOutcome.NotCommitted, $"A full hub has answered {write}.");
         await Eventually.TrueAsync(
             async () => write.Outcome != WriteOutcome.Committed || !_cluster.Nodes.IsRunning(node)
                 || _cluster.Nodes.LogEnd(node).Contains("takes no new data", StringComparison.Ordinal)
@@ -288,7 +293,8 @@ public sealed class ListLimitTests : IAsyncDisposable
         Assert.SkipWhen(MemoryGroup.Missing is not null, $"Needs {MemoryGroup.Missing}.");
         _cluster = await ProcessCluster.StartAsync(
             Stop, hubs: 1, regions,
-            under: node => [.. _groups.GetOrAdd(node, name => MemoryGroup.Create(name, NodeBytes)).Under, "env", .. settings?.Invoke(node) ?? []],
+            under: node =>
+                [.. _groups.GetOrAdd(node, name => MemoryGroup.Create(name, NodeBytes)).Under, "env", .. settings?.Invoke(node) ?? []],
             prepare: async nodes => _disks.AddRange(
                 onOwnDisk is null ? [] : [await LoopDisk.CreateAsync(_directory.Sub("disk.ext4"), nodes.DataOf(onOwnDisk), 4_096, Stop)]),
             place: options => sharded is null
