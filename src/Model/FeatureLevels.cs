@@ -80,6 +80,9 @@ internal static class FeatureLevels
     /// <summary>A hub can be formed with limited certificates, and no deletion gives certificates all rights.</summary>
     public const int LimitedByDefault = 10;
 
+    /// <summary>A transaction may be uploaded in parts. Replicas of the last release reject its records.</summary>
+    public const int BulkTransactions = 10;
+
     /// <summary>Below this level, a leader takes no writes until it has raised the hub to <see cref="Baseline"/>.</summary>
     public const int LowestWritable = 6;
 

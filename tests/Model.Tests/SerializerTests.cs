@@ -61,7 +61,7 @@ public sealed class SerializerTests : IDisposable
         new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout", History = Position.History, Authors = ["cert:admin", null] },
         new CommitManyAnswer([CommitOutcome.Committed(new(5)), CommitOutcome.Invalid("x")], Context), new CommitManyAnswer([], Context),
         Requirement, new GetManyRequest(Requirement, Bytes), new GetManyAnswer(ReadStatus.Overloaded, Context, Bytes, "problem"),
-        new GetManyAnswer(ReadStatus.Ok, Context, default, null), new ScanRequest(Requirement, Bytes, Bytes, Bytes, 10, Bytes) { Flags = ScanFlags.KeysOnly | ScanFlags.Reverse },
+        new GetManyAnswer(ReadStatus.Ok, Context, default, null), new ScanRequest(Requirement, Bytes, Bytes, Bytes, 10, Bytes) { Flags = ScanFlags.KeysOnly | ScanFlags.Reverse, AcceptsMixedPages = true },
         new ScanRequest(default, default, default, default, 0, default), new ScanAnswer(ReadStatus.Invalid, Context, Bytes, Bytes, "problem"),
         new WatchRequest(Requirement, Bytes, Position, 9, TimeSpan.FromSeconds(3)) { WithAuthors = true, MorePrefixes = Bytes }, new WatchRequest(default, default, null, 0, default),
         new WatchAnswer(ReadStatus.TooOld, Context, Bytes, Position, new(4), "problem") { Authors = Bytes, Guards = Bytes, HasMorePrefixes = true }, new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null),

@@ -27,7 +27,7 @@ internal sealed record CsvShape(string[] Members, HashSet<string> Typed)
             try
             {
                 using var value = row.Entry.Value.Span is [(byte)'{', ..] ? JsonDocument.Parse(row.Entry.Value) : null;
-                if (value is null || (shape ??= Of(value.RootElement, taken)) is null || !shape.TryRebuild(value.RootElement, rebuilt)
+                if (value is null || (shape ??= Of(value.RootElement, taken))?.TryRebuild(value.RootElement, rebuilt) != true
                     || !rebuilt.WrittenSpan.SequenceEqual(row.Entry.Value.Span))
                 {
                     return null;

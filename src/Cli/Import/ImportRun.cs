@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Api;
@@ -10,6 +11,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Import;
 
 /// <summary>One run of <c>qs import</c>. It gives the records of a file to the client's <see cref="Importer"/>.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The run disposes the importer before it reports its counts.")]
 internal sealed class ImportRun
 {
     /// <summary>Progress is shown after so many records, because the length of a file takes a system call.</summary>

@@ -29,8 +29,9 @@ internal sealed class ListCommitter(IKeyspace keyspace, ListSettings settings, C
         var stop = isBulk ? cancellation : late.Token;
         var conditions = WithConditions(changes).Select(change => Condition.RevisionIs(change.Key, change.IfRevision!.Value)).ToList();
         var mutations = changes.ConvertAll(change => change.ToMutation(settings.Time));
-        return await (settings.Commit?.Invoke(conditions, mutations, options, stop)
-            ?? keyspace.CommitAsync(conditions, mutations, options, stop)).ConfigureAwait(false);
+        return settings.Commit is { } commit
+            ? await commit(conditions, mutations, options, stop).ConfigureAwait(false)
+            : await keyspace.CommitAsync(conditions, mutations, options, stop).ConfigureAwait(false);
     }
 
     /// <summary>Waits for a transaction, and counts it. Throws what its commit throws.</summary>

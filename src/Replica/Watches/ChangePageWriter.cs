@@ -88,14 +88,14 @@ internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxReco
             return false;
         }
 
-        var page = view.HasChangesOf(record) ? WatchedBulk.Read(view, record, query.Prefixes, query.Start.Span) : null;
-        if (page is null || (!page.Rest.Span.IsEmpty && query.Start.Span.IsEmpty))
+        var page = view.HasChangesOf(record) ? BulkPage.Read(view, record, query.Prefixes, query.Start.Span) : null;
+        if (page is null || (page.NextKey is not [] && query.Start.Span.IsEmpty))
         {
-            (_refused, _rest) = (revision, page?.First ?? default);
+            (_refused, _rest) = (revision, page is null ? default : Key.From(page.FirstKey));
             return false;
         }
 
-        (_to, _rest) = (view.Position.Revision, page.Rest);
+        (_to, _rest) = (view.Position.Revision, page.NextKey is [] ? default : Key.From(page.NextKey));
         _readBytes += page.ReadBytes;
         _elsewhereBytes += page.ElsewhereBytes;
         if (page.Count == 0)
