@@ -87,7 +87,13 @@ public sealed class DiskSpace
         : ProblemOf(Volatile.Read(ref _awaited));
 
     /// <summary>Why a bulk transaction that needs so much space does not fit; null if it does. It may use half of the minimum.</summary>
-    internal string? ProblemOf(long bytes) => Look() is var free && Fits(bytes, free)
+    internal string? MeasureFor(long bytes)
+    {
+        Volatile.Write(ref _lookedAt, 0);
+        return ProblemOf(bytes);
+    }
+
+    private string? ProblemOf(long bytes) => Look() is var free && Fits(bytes, free)
         ? null
         : $"'{_node}' takes no new data: its disk has {free >> 20} MiB left, and a bulk transaction needs "
             + $"{(bytes + (MinFreeBytes / 2)) >> 20} MiB. Free disk space";

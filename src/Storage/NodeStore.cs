@@ -303,9 +303,9 @@ public sealed class NodeStore : IDisposable
     {
         try
         {
-            AwaitRoom(batch.Bytes.Length);
+            AwaitRoom(batch.Length);
             _database.Write(batch);
-            Disk.OnWritten(batch.Bytes.Length);
+            Disk.OnWritten(batch.Length);
         }
         catch (StorageException e)
         {

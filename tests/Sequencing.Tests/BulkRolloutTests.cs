@@ -47,6 +47,20 @@ public sealed class BulkRolloutTests
     }
 
     [Fact]
+    public async Task A_keyspace_with_an_unfinished_load_is_not_staged()
+    {
+        await using var hub = new StagedHub();
+        Assert.True(hub.TryCommit("flags", Mutation.OfLoadMark(MutationKind.Put, LoadKind.Import, default)).IsSuccess);
+        var order = new RolloutOrder(OrderKind.Set) { Plan = new(["eu"], TimeSpan.FromDays(1)) };
+        var sent = hub.TryCommit(RolloutNames.Keyspace.Value, Mutation.Put("flags/order", order.ToBytes())).Revision;
+        await hub.DriveAsync(state => state.Order == sent.Value);
+        Assert.Contains("qs keyspace accept-load flags", hub.State.Refusal, StringComparison.Ordinal);
+
+        Assert.True(hub.TryCommit("flags", Mutation.OfLoadMark(MutationKind.Delete, LoadKind.Import, default)).IsSuccess);
+        await hub.StageAsync();
+    }
+
+    [Fact]
     public async Task A_change_that_does_not_fit_one_revision_is_held_until_batches_are_asked_for()
     {
         await using var hub = new StagedHub(FeatureLevels.Baseline);

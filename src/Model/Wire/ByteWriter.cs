@@ -18,8 +18,6 @@ public sealed class ByteWriter(int initialCapacity = 256) : IBufferWriter<byte>
 
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
-    internal int Capacity => _buffer.Length;
-
     internal static int SizeOfVarint(long value) => (System.Numerics.BitOperations.Log2((ulong)value) / 7) + 1;
 
     /// <summary>The size of a byte string with its length in front.</summary>

@@ -341,7 +341,8 @@ public sealed class EntryApplier
 
         if (_batch.FeatureLevel >= FeatureLevels.BulkTransactions && command.HasLoadMark)
         {
-            return _rollouts.Judge(command, keyspace) ?? LoadMarkJudge.Judge(command, keyspace, _batch)
+            // A mark can always be removed, even if its keyspace has been staged since.
+            return (command.AddsData ? _rollouts.Judge(command, keyspace) : null) ?? LoadMarkJudge.Judge(command, keyspace, _batch)
                 ?? Append(command.Keyspace, command.OperationId, requestHash, writer, command.MutationBytes, now);
         }
 

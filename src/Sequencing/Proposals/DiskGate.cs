@@ -45,7 +45,7 @@ internal static class DiskGate
             var command = CommandView.Parse(bytes);
             var totals = (command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command).ReadBulkCommit();
             var partBytes = Limits.DefaultPartBytes + (totals.Puts > 0 ? Limits.MaxValueBytes : 0);
-            return disk.ProblemOf(BulkCopies * Math.Min((long)totals.Parts * partBytes, Limits.MaxBulkBytes));
+            return disk.MeasureFor(BulkCopies * Math.Min((long)totals.Parts * partBytes, Limits.MaxBulkBytes));
         }
         catch (MalformedDataException)
         {

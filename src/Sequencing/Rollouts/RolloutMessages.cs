@@ -72,6 +72,9 @@ internal interface IStagedCopies
 
     /// <summary>About how many bytes the rows of a copy take on disk.</summary>
     long SizeOf(string copy);
+
+    /// <summary>True if a copy has one of the <see cref="LoadMarks"/>.</summary>
+    bool IsLoading(string copy) => false;
 }
 
 /// <summary>One piece of the work of a phase. Each can be repeated.</summary>

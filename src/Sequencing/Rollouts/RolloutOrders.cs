@@ -100,6 +100,12 @@ internal static class RolloutOrders
             return $"Staging needs the name '{taken}', which a keyspace has. Move its keys elsewhere, and delete it.";
         }
 
+        if (present == 0 && facts.Exists(name) && facts.Copies.IsLoading(name))
+        {
+            return $"A load of '{name}' is unfinished, so the rings would get a part of it. Let its import, apply or undelete complete, "
+                + $"or run 'qs keyspace accept-load {name}'.";
+        }
+
         var copies = wanted.Count() + (present == 0 ? 1 : 0);
         return !facts.Exists(name) ? $"Keyspace '{name}' does not exist." : copies == 0 ? null : RefusalOfSize(name, copies, facts);
     }

@@ -49,8 +49,9 @@ internal sealed class RolloutWorker(
     private async Task<WorkResult> StartAsync(View view, RolloutWork.Start start)
     {
         var (change, reversal) = (Between(view, start.From, start.Stable), Between(view, start.Stable, start.From));
-        var isUnchanged = new StoredCopies(view, writer.Clock).Compare(start.From, start.Stable, 1).Count == 0;
-        if (!isUnchanged && IsLoading(view, IdOf(view, start.From)))
+        var copies = new StoredCopies(view, writer.Clock);
+        var isUnchanged = copies.Compare(start.From, start.Stable, 1).Count == 0;
+        if (!isUnchanged && copies.IsLoading(start.From))
         {
             return new($"a load of '{start.From}' was unfinished, so readers would get a part of it. Let its import, apply or undelete "
                 + $"complete, or run 'qs keyspace accept-load {start.From}'. Then run 'qs rollout resume {start.Stable}'");
@@ -73,12 +74,6 @@ internal sealed class RolloutWorker(
 
         var sequence = view.FindKeyspace(IdOf(view, start.From))!.Sequence;
         return new() { Source = (view.Position.Revision.Value, sequence.Value), IsUnchanged = isUnchanged };
-    }
-
-    private static bool IsLoading(View view, KeyspaceId keyspace)
-    {
-        using var marks = view.OpenRows(keyspace, LoadMarks.Prefix, default, default);
-        return marks.Seek(LoadMarks.Prefix);
     }
 
     private async Task CopyAsync(View view, string from, string to, bool withRenewals = false)

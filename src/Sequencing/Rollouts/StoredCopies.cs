@@ -38,6 +38,12 @@ internal sealed class StoredCopies(View view, ILogClock clock) : IStagedCopies
 
     public long SizeOf(string copy) => SnapshotSelection.BytesOf(view, IdOf(copy));
 
+    public bool IsLoading(string copy)
+    {
+        using var marks = view.OpenRows(IdOf(copy), LoadMarks.Prefix, default, default);
+        return marks.Seek(LoadMarks.Prefix);
+    }
+
     private KeyspaceDifference Between(string one, string other) =>
         new(view, IdOf(one), IdOf(other)) { Clock = clock, IgnoresMarks = true };
 

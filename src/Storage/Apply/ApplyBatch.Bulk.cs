@@ -9,6 +9,9 @@ public sealed partial class ApplyBatch
     /// <summary>More than a row of the write batch adds to its mutation, without the index of expiries.</summary>
     private const int RowOverheadBytes = 32;
 
+    /// <summary>For the record and the state. Room that is not used takes no memory.</summary>
+    private const int SpareBytes = 16 << 20;
+
     /// <summary>True if a bulk transaction that does not fit the disk throws <see cref="NoRoomException"/>. A voter cannot wait.</summary>
     internal bool WaitsForRoom { get; init; }
 
@@ -24,14 +27,14 @@ public sealed partial class ApplyBatch
         bytes += RowOverheadBytes * (manifest.Puts + manifest.Deletes + manifest.Parts.Count);
 
         // The rows are in the write-ahead log until they are in a table file too.
-        if (WaitsForRoom && _store.Disk.ProblemOf(2L * bytes) is { } problem)
+        if (WaitsForRoom && _store.Disk.MeasureFor(2L * bytes) is { } problem)
         {
             _store.Disk.Await(2L * bytes);
             throw new NoRoomException(problem);
         }
 
         _store.ScanViews.Keep(header.Keyspace, header.Revision, Base);
-        _batch.Expect(bytes);
+        _batch.Expect(Base.Database, bytes + SpareBytes);
         for (var i = 0; i < manifest.Parts.Count; i++)
         {
             using var part = OpenPart(header.Keyspace, BulkKeys.PartOf(manifest.Upload, i));

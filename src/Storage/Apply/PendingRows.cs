@@ -12,6 +12,9 @@ internal sealed class PendingRows
     private readonly HashSet<KeyspaceId> _dropped = [];
     private readonly List<(KeyspaceId Keyspace, Key Prefix, Revision Revision)> _prefixes = [];
 
+    /// <summary>The values of parts of bulk transactions. A buffer for each would leave as much garbage as the upload has.</summary>
+    private readonly ByteWriter _bulkParts = new();
+
     /// <param name="Value">Nothing of a part of a large value: nobody compares it.</param>
     public readonly record struct StagedRow(
         Revision Revision, bool Exists, LogTime ExpiresAt, bool IsReference, ReadOnlyMemory<byte> Metadata, ReadOnlyMemory<byte> Value, int ValueBytes);
@@ -23,6 +26,7 @@ internal sealed class PendingRows
     public void Clear()
     {
         _rows.Clear();
+        _bulkParts.Clear();
         _dropped.Clear();
         _prefixes.Clear();
         TrackAll = false;
@@ -34,8 +38,19 @@ internal sealed class PendingRows
         {
             _rows[(keyspace, Key.From(mutation.Key))] = new(
                 revision, mutation.IsPut, mutation.ExpiresAt(time), mutation.Kind == MutationKind.PutReference, mutation.Metadata.ToArray(),
-                ValueKeys.TryReadPart(mutation.Key, out _, out _) ? default : mutation.Value.ToArray(), mutation.ValueBytes);
+                CopyValue(mutation), mutation.ValueBytes);
         }
+    }
+
+    private ReadOnlyMemory<byte> CopyValue(in MutationView mutation)
+    {
+        if (!BulkKeys.IsPart(mutation.Key))
+        {
+            return ValueKeys.TryReadPart(mutation.Key, out _, out _) ? default : mutation.Value.ToArray();
+        }
+
+        _bulkParts.WriteRaw(mutation.Value);
+        return _bulkParts.WrittenMemory[^mutation.Value.Length..];
     }
 
     /// <summary>Rows that were staged before stay where they are: the revision tells that the deletion came later.</summary>

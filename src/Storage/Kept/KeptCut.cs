@@ -196,7 +196,7 @@ internal sealed class KeptCut
         }
 
         var manifest = BulkManifest.Read(record.Manifest);
-        batch.Expect((int)(kept * (64 + ((long)manifest.Bytes / manifest.Puts))));
+        batch.Expect(now.Database, (int)(kept * (64 + ((long)manifest.Bytes / manifest.Puts))));
         using var changes = new MutationCursor(now, record);
         while (changes.Next(out var put))
         {

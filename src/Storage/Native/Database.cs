@@ -90,6 +90,8 @@ internal sealed class Database
 
     public IntPtr Family(ColumnFamily family) => _families[(int)family];
 
+    public IntPtr FamilyOf(uint id) => _families[Array.IndexOf(_familyIds, id)];
+
     public uint FamilyId(ColumnFamily family) => _familyIds[(int)family];
 
     /// <summary>Opens or creates. Throws <see cref="StorageException"/>; nothing stays open then.</summary>
@@ -195,6 +197,15 @@ internal sealed class Database
 
     private void WriteOnce(WriteBatchBuilder batch)
     {
+        if (batch.Large() is { } large)
+        {
+            NativeCall.Api.rocksdb_write(_handle, _writeOptions, large.DangerousGetHandle(), out var failure);
+            GC.KeepAlive(large);
+            NativeCall.Check(failure, "Cannot write to the database");
+            Interlocked.Add(ref _writtenBytes, batch.Length);
+            return;
+        }
+
         var rep = batch.Bytes;
         IntPtr native;
         unsafe

@@ -185,7 +185,13 @@ internal abstract unsafe class RocksDbApi
     public abstract void rocksdb_universal_compaction_options_set_allow_trivial_move(IntPtr opt, byte v);
     public abstract void rocksdb_write(IntPtr db, IntPtr options, IntPtr batch, out IntPtr errptr);
     public abstract IntPtr rocksdb_writebatch_create_from(byte* rep, UIntPtr size);
+    public abstract IntPtr rocksdb_writebatch_create_with_params(
+        UIntPtr reserved_bytes, UIntPtr max_bytes, UIntPtr protection_bytes_per_key, UIntPtr default_cf_ts_sz);
+    public abstract void rocksdb_writebatch_delete_cf(IntPtr writebatch, IntPtr column_family, byte* key, UIntPtr klen);
+    public abstract void rocksdb_writebatch_delete_range_cf(
+        IntPtr b, IntPtr column_family, byte* start_key, UIntPtr start_key_len, byte* end_key, UIntPtr end_key_len);
     public abstract void rocksdb_writebatch_destroy(IntPtr writebatch);
+    public abstract void rocksdb_writebatch_put_cf(IntPtr b, IntPtr column_family, byte* key, UIntPtr klen, byte* val, UIntPtr vlen);
     public abstract IntPtr rocksdb_writeoptions_create();
     public abstract void rocksdb_writeoptions_destroy(IntPtr writeoptions);
     public abstract void rocksdb_writeoptions_set_no_slowdown(IntPtr opt, byte v);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage.Native;
@@ -7,6 +8,7 @@ namespace Quicksilver.Storage.Native;
 /// Builds RocksDB's serialized write batch in managed memory, so that a batch of any size costs one native call instead of one
 /// per row. Source of the format: db/write_batch.cc (sequence, count, then tagged records).
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Clear frees the native batch, and so does its finalizer.")]
 internal sealed class WriteBatchBuilder
 {
     private const int HeaderBytes = 12;
@@ -14,17 +16,19 @@ internal sealed class WriteBatchBuilder
     private const byte TagPut = 0x05;
     private const byte TagDeleteRange = 0x0E;
 
-    private const int InitialBytes = 64 * 1024;
+    /// <summary>Of a large batch, this much is collected before it moves to <see cref="_native"/>.</summary>
+    private const int MoveBytes = 64 * 1024;
 
-    /// <summary>A buffer that has grown past this, as for a bulk transaction, is not kept for the next batch.</summary>
-    private const int MaxKeptBytes = 16 << 20;
-
-    private ByteWriter _writer = new(InitialBytes);
+    private readonly ByteWriter _writer = new(64 * 1024);
     private int _count;
+
+    /// <summary>The earlier rows of a large batch; null for other batches.</summary>
+    private NativeBatch? _native;
+    private int _movedBytes;
 
     public WriteBatchBuilder() => Clear();
 
-    /// <summary>The whole batch; valid until the next change.</summary>
+    /// <summary>The whole batch, unless it is a large one; valid until the next change.</summary>
     public ReadOnlySpan<byte> Bytes
     {
         get
@@ -34,24 +38,36 @@ internal sealed class WriteBatchBuilder
         }
     }
 
-    public int Length => _writer.Length;
+    public int Length => _movedBytes + _writer.Length;
 
     public int Count => _count;
 
     public void Clear()
     {
-        _writer = _writer.Capacity > MaxKeptBytes ? new(InitialBytes) : _writer;
+        _native?.Dispose();
+        (_native, _movedBytes) = (null, 0);
         _writer.Clear();
         _writer.Reserve(HeaderBytes).Clear();
         _count = 0;
     }
 
-    /// <summary>Makes room for so many more bytes at once. Growing by doubling could take three times the memory.</summary>
-    public void Expect(int bytes) => _writer.GetSpan(bytes);
+    /// <summary>
+    /// Makes this a large batch, with so many more bytes. Its rows go to RocksDB's memory as they come, so that they are there only once.
+    /// <see cref="Clear"/> frees that memory.
+    /// </summary>
+    public void Expect(Database database, int bytes) => _native ??= new(database, Length + bytes);
+
+    /// <summary>The whole batch if it is a large one; else null.</summary>
+    public NativeBatch? Large()
+    {
+        MoveRows(from: 0);
+        return _native;
+    }
 
     /// <summary>Starts a put and returns the span of the key, to fill at once; the value's bytes must follow through <see cref="Value"/>.</summary>
     public Span<byte> BeginPut(uint family, int keyLength)
     {
+        MoveRows(from: MoveBytes);
         _count++;
         _writer.WriteByte(TagPut);
         _writer.WriteVarint(family);
@@ -75,6 +91,7 @@ internal sealed class WriteBatchBuilder
     /// <summary>A delete; returns the span of the key, to fill at once.</summary>
     public Span<byte> Delete(uint family, int keyLength)
     {
+        MoveRows(from: MoveBytes);
         _count++;
         _writer.WriteByte(TagDelete);
         _writer.WriteVarint(family);
@@ -90,5 +107,34 @@ internal sealed class WriteBatchBuilder
         _writer.WriteVarint(family);
         _writer.WriteBytes(start);
         _writer.WriteBytes(end);
+    }
+
+    private void MoveRows(int from)
+    {
+        if (_native is null || _writer.Length < from)
+        {
+            return;
+        }
+
+        for (var reader = new ByteReader(_writer.WrittenSpan[HeaderBytes..]); reader.Remaining > 0;)
+        {
+            var (tag, family) = (reader.ReadByte(), (uint)reader.ReadVarint());
+            var key = reader.Take((int)reader.ReadVarint());
+            if (tag == TagDelete)
+            {
+                _native.Delete(family, key);
+            }
+            else if (tag == TagPut)
+            {
+                _native.Put(family, key, reader.Take((int)reader.ReadVarint()));
+            }
+            else
+            {
+                _native.DeleteRange(family, key, reader.Take((int)reader.ReadVarint()));
+            }
+        }
+
+        _movedBytes += _writer.Length - HeaderBytes;
+        _writer.Truncate(HeaderBytes);
     }
 }

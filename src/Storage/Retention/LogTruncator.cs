@@ -125,6 +125,7 @@ public static class LogTruncator
 
             kept?.Stage(batch, view, compared, cut: new(next.Value - 1));
             store.WriteAndPublish(batch, store.Progress with { Oldest = next, OldestChain = chain });
+            batch.Clear();
             return true;
         }
     }
