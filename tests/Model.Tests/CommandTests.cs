@@ -322,7 +322,7 @@ public sealed class CommandTests
             "version 2" => Raw(NoCondition, OneDelete, version: 2),
             "kind 0" => Raw(NoCondition, OneDelete, kind: 0),
             "kind 7" => Raw(NoCondition, OneDelete, kind: 7),
-            "unknown options" => Raw(NoCondition, OneDelete, options: 32),
+            "unknown options" => Raw(NoCondition, OneDelete, options: 128),
             "an option for large values without one" => Raw(NoCondition, OneDelete, options: 4),
             "a large value without its option" => Large(options: 0, Mutation.PutReference("k", Reference)),
             "a reference to a small value" => Large(options: 4, Mutation.PutReference("k", Reference), length: Limits.MaxValueBytes),

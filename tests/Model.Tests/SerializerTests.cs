@@ -144,6 +144,7 @@ public sealed class SerializerTests : IDisposable
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)), IsOwnRing = true },
         new ReadRequirement { KnowsRings = true }, new WatchRequest(default, Bytes, null, 1, TimeSpan.Zero) { Name = "routes" },
+        new WatchRequest(default, Bytes, null, 1, TimeSpan.Zero) { Start = Bytes, PassesLoads = true },
         new AdminCall("hub-0:30000", "qs.IHub/Repair", "0", [new(new byte[] { 1, 2 })]),
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
@@ -170,7 +171,7 @@ public sealed class SerializerTests : IDisposable
         (Key)"a", default(Key), Condition.RevisionIs("a", new(3)), Mutation.Put("a", "value", "note", TimeSpan.FromMinutes(1)),
         new Expiry(new(8), new(5), new(3), "a"), new ValueId(1, 2), new ValueReference(new(1, 2), 3, 4, Chain), Staleness.Paused,
         new NodeHealth(Context, null) { Staleness = Staleness.CutOff },
-        new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null) { Staleness = Staleness.Paused },
+        new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null) { Staleness = Staleness.Paused, Rest = Bytes },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, [Below]),
     ];
 

@@ -135,6 +135,13 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
             }
 
             await CatchUpAsync(caller.Client, keyspace, session, context.RequestAborted).ConfigureAwait(false);
+
+            // A provider keeps its flags through an error, but would take a part of them for all.
+            if ((clients as IFlagAccess)?.FindUnfinishedLoad(keyspace, route.Prefixes) is { } unfinished)
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.Unavailable, unfinished);
+            }
+
             await (key is { } one
                 ? EvaluateOneAsync(context, caller, route, one, who)
                 : EvaluateAllAsync(context, caller, route, who, known)).ConfigureAwait(false);

@@ -19,6 +19,10 @@ internal interface IFlagAccess
     /// <param name="ticket">For a stream: <see cref="FlagCaller.Ticket"/> instead of credentials.</param>
     ValueTask<FlagCaller> AdmitAsync(HttpContext request, string keyspace, bool isStream, string? ticket);
 
+    /// <summary>Why the flags below some prefixes are not complete yet, or null.</summary>
+    /// <param name="prefixes">Empty for the whole keyspace.</param>
+    string? FindUnfinishedLoad(string keyspace, IReadOnlyList<string> prefixes);
+
     /// <summary>Counts a request for one flag.</summary>
     void CountEvaluation(string keyspace, string flag, bool isEnabled);
 }

@@ -22,6 +22,8 @@ public sealed record HubTransfer([property: Id(0)] NodeId Leader, [property: Id(
 /// <summary>Looks at the members of the hub, and changes them. Over gateways of hub nodes. For tools, not for a data path.</summary>
 public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
 {
+    private const string LateAttempt = "An earlier attempt timed out and may still take effect: check 'qs hub list'.";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
@@ -81,7 +83,22 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     /// Lets the hub use all that its builds can do; returns null then, or why the hub refused. Members of older builds cannot join any more. Throws as
     /// <see cref="RemoveAsync"/>.
     /// </summary>
-    public Task<string?> UpgradeAsync(TimeSpan timeout, CancellationToken cancellation) => ChangeAsync(hub => hub.Upgrade(), static _ => false, timeout, cancellation);
+    public async Task<string?> UpgradeAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        // The hub has this asked several times while it waits for the versions of the replicas.
+        var unanswered = 0;
+        var answer = await RepeatAsync(
+            async hub =>
+            {
+                Interlocked.Increment(ref unanswered);
+                var told = await hub.Upgrade().ConfigureAwait(false);
+                Interlocked.Decrement(ref unanswered);
+                return told;
+            },
+            told => told.Status is HubAnswerStatus.Ok or HubAnswerStatus.Refused, told => told.Problem, timeout, cancellation)
+            .ConfigureAwait(false);
+        return answer.Status == HubAnswerStatus.Ok ? null : unanswered == 0 ? answer.Problem : $"{answer.Problem} {LateAttempt}";
+    }
 
     /// <summary>
     /// As <see cref="IHubGrain.DismissRestore"/>; returns null, or why the member refused. Throws as <see cref="RemoveAsync"/>.
@@ -128,7 +145,7 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
         // An earlier try may have done what this one was refused for.
         return isDone(await MembersAsync(timeout, cancellation).ConfigureAwait(false))
             ? null
-            : $"{answer.Problem} An earlier attempt timed out and may still take effect: check 'qs hub list'.";
+            : $"{answer.Problem} {LateAttempt}";
     }
 
     /// <summary>

@@ -38,7 +38,7 @@ internal sealed class BulkTransaction(KeyspaceClient keyspace, BulkPlan plan, Wr
 
     /// <summary>A node of the previous release says that it does not know the options.</summary>
     private static bool NeedsUpgrade(QuicksilverException e) => e.Reasons.HasFlag(ErrorReasons.NeedsBulk)
-        || (e.Code == QuicksilverErrorCode.InvalidRequest && e.Message.Contains("are unknown to this version", StringComparison.Ordinal));
+        || (e.Code == QuicksilverErrorCode.InvalidRequest && KnownTexts.IsUnknownOption(e.Message));
 
     public async ValueTask<CommitResult> RunAsync(CancellationToken cancellation)
     {

@@ -38,6 +38,9 @@ internal static class KnownTexts
     public static bool IsHoldOfGate(string reason) =>
         reason.Contains(" failed in region ", Ordinal) || reason.StartsWith("it has waited", Ordinal);
 
+    /// <summary>True if a node refuses a command that is newer than the node, and so has no reason for it.</summary>
+    public static bool IsUnknownOption(string message) => message.Contains("are unknown to this version", Ordinal);
+
     // Answers that are one line of text: the readiness over HTTP, and the step of a starting node.
 
     public static bool AwaitsMove(string? readiness) => readiness?.Contains("'qs hub move", Ordinal) == true;

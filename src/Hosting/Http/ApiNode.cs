@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
@@ -7,6 +8,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 
@@ -278,6 +280,15 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
         {
             HasEvents = principal is null || next is not null, Ticket = next,
         };
+    }
+
+    /// <inheritdoc/>
+    string? IFlagAccess.FindUnfinishedLoad(string keyspace, IReadOnlyList<string> prefixes)
+    {
+        using var view = _engines.Node.Store.AcquireView();
+        return KeyspaceName.TryParse(keyspace, out var name) && view.FindKeyspace(name) is { } found
+            ? UnfinishedLoads.Find(view, found.Id, WatchPrefixes.Of([.. prefixes.DefaultIfEmpty("").Select(Encoding.UTF8.GetBytes)]))
+            : null;
     }
 
     /// <inheritdoc/>

@@ -1,8 +1,9 @@
 using Quicksilver.Contracts;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>What one answer has of a bulk record: at most as many changes as an ordinary record has, in key order.</summary>
 internal sealed class BulkPage

@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
 using Quicksilver.Contracts;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Answers <see cref="HistoryFlags.Versions"/> at one View. It reads a record or part once for all its keys.</summary>
 /// <param name="readableSince">Returns the revision since which the caller may read all keys with a prefix.</param>

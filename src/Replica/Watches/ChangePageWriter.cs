@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;

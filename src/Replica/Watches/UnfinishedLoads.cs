@@ -2,7 +2,7 @@ using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Decides whether the <see cref="LoadMarks"/> of a keyspace hold a watch back.

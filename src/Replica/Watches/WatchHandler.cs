@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -33,6 +34,15 @@ public sealed class UnfinishedLoadTests(ReaderCluster cluster) : IClassFixture<R
             async () => await admin.Catalog.UndeleteAsync("undeleted", null, interruption, Stop));
         Assert.Contains("accept-load undeleted", stopped.Message, StringComparison.Ordinal);
         await app.KeepsAsync("old", "The undelete of keyspace 'undeleted' is unfinished");
+
+        using var http = new HttpClient();
+        using var user = new StringContent("""{"context":{"targetingKey":"ada"}}""", Encoding.UTF8, "application/json");
+        foreach (var flags in new[] { "flags", "flags/checkout" })
+        {
+            using var answer = await http.PostAsync(new Uri($"{Live.UrlOf("hub")}/flags/undeleted/ofrep/v1/evaluate/{flags}"), user, Stop);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+            Assert.Contains("is unfinished", await answer.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        }
 
         // Neither a write nor an import completes an undelete.
         await admin.Keyspace("undeleted").ReplaceAsync([Mutation.Put("other", "1")], new() { KeepMissing = true }, Stop);

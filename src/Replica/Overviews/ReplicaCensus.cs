@@ -2,7 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// On the leader: decides whether all replicas can apply bulk transactions (docs/internals/design/feature-levels.md). Regions need some
