@@ -68,15 +68,28 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return rejection.ExitCode;
         }
 
+        var hadMark = request.IsApply && await mark.ExistsAsync(run.Cancellation);
+        async Task EndLoadAsync()
+        {
+            if (mark.IsMarked)
+            {
+                await mark.EndAsync(run.Cancellation);
+            }
+            else if (hadMark && await mark.EndIfRepeatedAsync(desired.Values.ContainsKey, run.Cancellation) is { } advice)
+            {
+                await run.Errors.WriteLineAsync($"qs: {advice}");
+            }
+        }
+
         if (request.IsApply && list.Count > 0)
         {
-            return await CommitAsync(list, mark, printer, compared);
+            return await CommitAsync(list, mark, EndLoadAsync, printer, compared);
         }
 
         if (request.IsApply)
         {
             run.StagedWrites.Add(request.Keyspace, []);
-            await mark.EndAsync(run.Cancellation);
+            await EndLoadAsync();
         }
 
         WarnOfBatches(list);
@@ -265,7 +278,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return null;
     }
 
-    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, PlanPrinter printer, Revision compared)
+    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, Func<Task> endLoad, PlanPrinter printer, Revision compared)
     {
         try
         {
@@ -284,7 +297,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var revision = list.Revision > compared ? list.Revision : compared;
         if (list.FailedKey is not { } changed)
         {
-            await mark.EndAsync(run.Cancellation);
+            await endLoad();
             var parts = list.Transactions > 1 ? $", in {list.Transactions} transactions" : "";
             printer.PrintOutcome("committed", $"applied at revision {revision}{parts}", revision);
             return ExitCodes.Ok;

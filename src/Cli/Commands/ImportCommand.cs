@@ -94,11 +94,6 @@ internal static class ImportCommand
                     throw new ArgumentException("--yes is only for --delete-missing.");
                 }
 
-                if (plan.MaxDelete != default && !plan.DeletesMissing)
-                {
-                    throw new ArgumentException($"{MaxDelete.Option} is only for --delete-missing.");
-                }
-
                 await using var input = plan.Path == "-" ? InputStream.Wrap(run.Around.Input()) : await InputStream.OpenAsync(plan.Path, run.Cancellation);
                 return await ImportRun.RunAsync(run, run.Client.Keyspace(parsed.GetRequiredValue(keyspace)), plan, input);
             });

@@ -23,6 +23,9 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
     private string[]? _members;
     private bool _isAscii = true;
 
+    /// <summary>True if a row quotes all its cells and has a text like 1.299. Quotes around the second name tell an import so.</summary>
+    private bool _marksText;
+
     /// <summary>The last line of an export that has failed. No import accepts its open quote.</summary>
     public static ReadOnlySpan<byte> Incomplete => "\"this export is not complete\r\n"u8;
 
@@ -70,7 +73,7 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
     {
         // Excel takes a file for UTF-8 only with the mark, which other programs may take for text.
         output.Write(_isAscii ? [] : Encoding.UTF8.Preamble);
-        WriteLine(Header, output);
+        WriteLine(Header.Select((name, at) => at == 1 && _marksText ? Quote(name) : name), output);
         foreach (var row in rows)
         {
             WriteLine(CellsOf(row).Select(cell => NeedsQuotes(cell.Text, cell.IsJson) ? Quote(cell.Text) : cell.Text), output);
@@ -121,6 +124,8 @@ internal sealed partial class CsvExport(char separator, string[] jsonColumns, st
                 "If no spreadsheet will open the file, add --allow-formulas");
         }
 
+        _marksText |= cells.TrueForAll(cell => cell.Text.Length == 0 || NeedsQuotes(cell.Text, cell.IsJson))
+            && cells.Skip(1).Any(cell => Import.DecimalMarks.IsDoubtful(cell.Text.AsSpan().Trim()));
         _isAscii = _isAscii && cells.TrueForAll(cell => Ascii.IsValid(cell.Text));
     }
 

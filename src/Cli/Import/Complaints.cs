@@ -27,12 +27,16 @@ internal sealed class Complaints(Invocation run, string unit, bool skips, Progre
     /// <summary>The records that their format leaves out by design.</summary>
     public long ByDesign { get; private set; }
 
-    public bool IsRefused => Count > 0 && !skips;
+    /// <summary>The first bad record that cannot be skipped; null if there is none.</summary>
+    public long? Unskippable { get; private set; }
+
+    public bool IsRefused => (Count > 0 && !skips) || Unskippable is not null;
 
     public long Unsaid { get; private set; }
 
-    public void Add(long number, string reason, bool isByDesign)
+    public void Add(long number, string reason, bool isByDesign, bool isUnskippable)
     {
+        Unskippable ??= isUnskippable ? number : null;
         (Count, ByDesign) = isByDesign ? (Count, ByDesign + 1) : (Count + 1, ByDesign);
         if (run.Json)
         {
@@ -45,7 +49,7 @@ internal sealed class Complaints(Invocation run, string unit, bool skips, Progre
         }
 
         var before = _reasons.GetValueOrDefault(reason);
-        var isFirstBad = !isByDesign && Count == 1;
+        var isFirstBad = (!isByDesign && Count == 1) || Unskippable == number;
         if (!isFirstBad && (before == MaxEqual || Count + ByDesign - Unsaid > MaxSaid))
         {
             Unsaid++;
@@ -54,7 +58,7 @@ internal sealed class Complaints(Invocation run, string unit, bool skips, Progre
 
         _reasons[reason] = before + 1;
         progress.Clear();
-        var verdict = skips || isByDesign ? "is left out" : "cannot be imported";
+        var verdict = (skips && !isUnskippable) || isByDesign ? "is left out" : "cannot be imported";
         run.Errors.WriteLine(FormattableString.Invariant($"qs: {unit} {number} {verdict}: {reason.TrimEnd('.')}."));
     }
 

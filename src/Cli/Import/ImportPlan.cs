@@ -54,7 +54,7 @@ internal sealed record ImportPlan(
     /// <param name="isPipe">A settings file is read as a whole, also from a pipe.</param>
     public ImportSettings ToSettings(bool isPipe) => new()
     {
-        Prefix = Prefix, IsReplacement = DeletesMissing, IsDryRun = !Writes, InputName = "file",
+        Prefix = Prefix, IsReplacement = DeletesMissing, IsDryRun = !Writes, IsResumed = From > 0, InputName = "file",
         List = new()
         {
             Options = new() { OverrideGuard = OverridesGuard }, BatchRows = Batch, Rate = Rate, IsInOrder = IsInOrder,

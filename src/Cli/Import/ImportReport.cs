@@ -32,7 +32,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     {
         if (read.Problem is { } problem)
         {
-            complaints.Add(read.Number, problem, read.IsByDesign);
+            complaints.Add(read.Number, problem, read.IsByDesign, read.IsUnskippable);
         }
         else if (SettingsFiles.Reads(plan.Format))
         {

@@ -102,7 +102,7 @@ internal sealed class ImportRows(ImportPlan plan, Importer importer, ImportRepor
             ImportEvent.PrefixDeleted => Mutation.DeletePrefix(record.Key),
             _ => Mutation.Delete(record.Key),
         };
-        return new(mutation, Last) { Expires = record.Expires, IsOrdered = record.IsChange };
+        return new(mutation, Last) { Expires = record.Expires, IsOrdered = record.IsChange, LacksValue = record.LacksValue };
     }
 
     /// <summary>A file that is empty or still being written, or the error page of a download, must not replace a list.</summary>
@@ -112,6 +112,7 @@ internal sealed class ImportRows(ImportPlan plan, Importer importer, ImportRepor
         {
             _ when hasChanged => "was changed while it was read",
             _ when Last < plan.From => $"has nothing from {plan.Unit} {plan.From} on. Check --from",
+            _ when complaints.Count > 0 && !report.HasRecords => $"has no {plan.Unit} that can be imported",
             { DeletesMissing: false } => null,
             _ when importer.Keys.Count == _kept => "has no records, so it would delete all keys",
             _ => null,

@@ -124,7 +124,10 @@ internal sealed class ImportRun
         if (_complaints.IsRefused)
         {
             await (_settings.IsLive ? _importer.FlushAsync() : Task.CompletedTask);
-            var (count, skip) = (Wording.English.Count(_complaints.Count, _plan.Unit), $"or add {ImportPlan.SkipOption}");
+            var count = Wording.English.Count(_complaints.Count, _plan.Unit);
+            var skip = _complaints.Unskippable is { } number
+                ? $"because {_plan.Unit} {number} cannot be skipped"
+                : $"or add {ImportPlan.SkipOption}";
             throw new InvalidDataException(_importer.Tally.Written > 0
                 ? $"The import has stopped at {_plan.Unit} {_rows.Last}. Correct it, {skip}."
                 : $"{_plan.Name} has {count} that cannot be imported. Nothing was changed. Correct the input, {skip}.");

@@ -16,6 +16,9 @@ internal readonly record struct ReadRecord(long Number, ImportRecord? Record, st
     /// <summary>True if the record is well-formed, and <see cref="Problem"/> says why its format leaves it out. It is not bad.</summary>
     public bool IsByDesign { get; init; }
 
+    /// <summary>True if the import would have a wrong result without this bad record.</summary>
+    public bool IsUnskippable { get; init; }
+
     /// <summary>The key of a record that has a <see cref="Problem"/>; null if that cannot be known.</summary>
     public byte[]? Key { get; init; }
 }

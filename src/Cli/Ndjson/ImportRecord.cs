@@ -32,6 +32,12 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
 
     public const string RowsAdvice = "name the field of its key with qs import --key-column";
 
+    /// <summary>Many sources write an earlier time for "never": the zero of their clock, in any time zone.</summary>
+    public static readonly DateTimeOffset FirstExpiry = DateTimeOffset.UnixEpoch.AddDays(2);
+
+    /// <inheritdoc cref="Client.ImportRow.LacksValue"/>
+    public bool LacksValue { get; init; }
+
     /// <summary>Whether it is of get, scan or watch, which print a part of a keyspace. An export has neither revisions nor events.</summary>
     public bool IsExcerpt { get; init; }
 
@@ -141,6 +147,7 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
             _ when key is null => throw new FormatException("it has no key"),
             ImportEvent.Deleted => new(Key.From(key), [], [], null, ImportEvent.Deleted),
             _ when value is null => throw new FormatException("it has no value"),
+            _ when expires < FirstExpiry => throw new FormatException("its 'expires' is so early that it may mean never. If so, remove it"),
             _ => new(Mutation.Put(Key.From(key), value, metadata).Key, value, metadata ?? [], expires),
         };
         return isExcerpt ? record with { IsExcerpt = true, IsChange = happened is not null } : record;

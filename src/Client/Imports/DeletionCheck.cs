@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Compares the total of a replacement's deletions with the job's own limits, or with the default limit.</summary>
+/// <summary>Compares the total of an import's deletions with the job's own limits, or with the default limit.</summary>
 internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)
 {
     private long _missing;
@@ -18,7 +18,7 @@ internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)
     public QuicksilverException? Add(long missing, long before, long after)
     {
         (_missing, _before) = (_missing + missing, _before + Math.Max(before, missing));
-        var ifComplete = $"If the {settings.InputName} is complete";
+        var ifComplete = settings.IsReplacement ? $"If the {settings.InputName} is complete" : "If that is meant";
         if (settings is { MaxDeletes: null, MaxDeletePercent: null, List.Options.OverrideGuard: false }
             && (IsOneFolder || DefaultDeleteLimit.IsExceeded(_missing, _before, after)))
         {
@@ -44,6 +44,7 @@ internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)
 
     private QuicksilverException Refuse(string limit, string advice) => new(
         QuicksilverErrorCode.GuardRefused,
-        $"The {settings.InputName} lacks {_missing} of {_before} keys, which is more than {limit} permits. Nothing was changed. {advice}",
+        $"The {settings.InputName} {(settings.IsReplacement ? "lacks" : "has expired records for")} {_missing} of {_before} keys, "
+        + $"which is more than {limit} permits. Nothing was changed. {advice}",
         WriteOutcome.NotCommitted);
 }

@@ -14,6 +14,9 @@ internal sealed record ImportRow : ListChange
     /// <summary>The entry that the row was compared with; null if there is none, or if a hash has shown that it is equal.</summary>
     public Entry? Stored { get; private set; }
 
+    /// <summary>True for a row of a table that has no column for the whole value, which is then an object or empty.</summary>
+    public bool LacksValue { get; init; }
+
     public static ImportRow DeletionOf(Key key) => new(Mutation.Delete(key), long.MaxValue) { Outcome = RowOutcome.Deleted };
 
     public void CompareWith(Entry? stored)

@@ -14,6 +14,9 @@ internal sealed record ImportSettings
 
     public bool IsDryRun { get; init; }
 
+    /// <summary>True if the input is the rest of an interrupted import.</summary>
+    public bool IsResumed { get; init; }
+
     /// <summary>How the differences are written. The importer adds what it learns from the input.</summary>
     public ListSettings List { get; init; } = new();
 

@@ -17,6 +17,11 @@ internal sealed class Importer : IAsyncDisposable
     private readonly DeletionCheck _deletions;
     private readonly OtherWriters _others;
     private readonly LoadMark _mark;
+
+    /// <summary>The keys of the input; null unless they decide whether the mark of an earlier run ends.</summary>
+    private KeyDigests<bool>? _repeated;
+    private long? _keysBefore;
+    private long _added;
     private ImportRow? _lastSkipped;
     private Revision _newestSkipped;
     private long? _waitsSince;
@@ -47,7 +52,7 @@ internal sealed class Importer : IAsyncDisposable
     /// <summary>The caller of a replacement adds each key of its input.</summary>
     public InputKeys Keys { get; }
 
-    /// <summary>What to do about the mark of a first load that has not finished; null if this run has set none.</summary>
+    /// <summary>What to do about the mark of a first load that has not finished; null if there is none.</summary>
     public string? LoadAdvice { get; private set; }
 
     /// <summary>True if readers get, or in a dry run would get, all differences at one revision.</summary>
@@ -65,7 +70,16 @@ internal sealed class Importer : IAsyncDisposable
     public ValueTask AddAsync(ImportRow row)
     {
         _cancellation.ThrowIfCancellationRequested();
-        _hasRows = true;
+        if (!_hasRows)
+        {
+            return AddFirstAsync(row);
+        }
+
+        if (_repeated is { Count: < KeyDigests<bool>.MaxKeys })
+        {
+            _repeated.TryAdd(row.Key.Span, true, out _);
+        }
+
         _expired += row is { IsPut: false, Expires: not null } ? 1 : 0;
         return row.Mutation.Kind == MutationKind.DeletePrefix ? DeletePrefixAsync(row) : _comparer.AddAsync(row);
     }
@@ -127,10 +141,14 @@ internal sealed class Importer : IAsyncDisposable
                 await List.AddAsync(ImportRow.DeletionOf(key)).ConfigureAwait(false);
             }
         }
+        else if (!_settings.IsLive)
+        {
+            refusal ??= await FindExcessOfExpiredAsync(List.Deletions).ConfigureAwait(false);
+        }
 
         if (refusal is not null)
         {
-            throw refusal;
+            throw WithWritten(refusal);
         }
 
         List.IfTooLarge = _comparer.IsFirstLoad ? BatchReason.FirstLoad
@@ -166,11 +184,23 @@ internal sealed class Importer : IAsyncDisposable
     {
         await List.DisposeAsync().ConfigureAwait(false);
         Tally.Unknown += List.Unknown;
-        if (LoadAdvice is not null && List.Written + List.Unknown == 0)
+        if (_mark.IsMarked && List.Written + List.Unknown == 0)
         {
             await _mark.CancelAsync().ConfigureAwait(false);
             LoadAdvice = null;
         }
+    }
+
+    private async ValueTask AddFirstAsync(ImportRow row)
+    {
+        _hasRows = true;
+        if (_settings is { IsReplacement: false, IsResumed: false, IsDryRun: false }
+            && await _mark.ExistsAsync(_cancellation).ConfigureAwait(false))
+        {
+            _repeated = new();
+        }
+
+        await AddAsync(row).ConfigureAwait(false);
     }
 
     private async Task WriteAsync()
@@ -178,9 +208,16 @@ internal sealed class Importer : IAsyncDisposable
         if (List.Count == 0 && _lastSkipped is { } skipped)
         {
             // The hub must judge one row. Otherwise an import without the right to write, or into a staged keyspace, would seem to work.
-            Tally.Reopen();
+            // The hub would write a row with an expiry again, so that row is sent only for the case that its key is absent.
             skipped.Outcome = skipped.IsPut ? RowOutcome.Changed : RowOutcome.Deleted;
-            await List.AddAsync(skipped).ConfigureAwait(false);
+            await List.AddAsync(skipped.Expires is null ? skipped : skipped with { IfRevision = Revision.None }).ConfigureAwait(false);
+            await List.WriteAsync().ConfigureAwait(false);
+            if (List.FailedKey is null)
+            {
+                Tally.Reopen();
+            }
+
+            return;
         }
 
         await List.WriteAsync().ConfigureAwait(false);
@@ -197,9 +234,10 @@ internal sealed class Importer : IAsyncDisposable
     private async Task OnComparedAsync(ImportBatch batch)
     {
         batch.Rows.ForEach(_columns.Add);
-        if (_settings.IsLive && List.Batches is null && _columns.FindRefusal() is { } refusal)
+        _added += batch.Rows.Count(row => row.Outcome == RowOutcome.Added);
+        if (_settings.IsLive)
         {
-            throw refusal;
+            await CheckLiveAsync(batch).ConfigureAwait(false);
         }
 
         List.Batches?.Forget(batch.After);
@@ -220,6 +258,49 @@ internal sealed class Importer : IAsyncDisposable
             await List.FlushAsync(waits: false).ConfigureAwait(false);
         }
     }
+
+    /// <summary>A live input is checked before each of its batches, with the sums of all that it has had.</summary>
+    private async Task CheckLiveAsync(ImportBatch batch)
+    {
+        var expired = batch.Rows.Count(row => row is { Outcome: RowOutcome.Deleted, IsOrdered: false });
+        var deleted = expired == 0 ? 0 : List.Deletions + expired;
+        try
+        {
+            if ((_columns.FindRefusal() ?? await FindExcessOfExpiredAsync(deleted).ConfigureAwait(false)) is { } refusal)
+            {
+                throw refusal;
+            }
+
+            await new DeletionSum(_keyspace, _settings.List.Options.OverrideGuard, _settings.List.HasAllRights, _cancellation)
+                .CheckAsync(deleted, isSplit: true).ConfigureAwait(false);
+        }
+        catch (QuicksilverException e) when (List.Batches is not null)
+        {
+            throw WithWritten(e);
+        }
+    }
+
+    /// <summary>Applies the limits of a replacement to the deletions of any other import, which are its expired rows.</summary>
+    private async Task<QuicksilverException?> FindExcessOfExpiredAsync(long deleted)
+    {
+        // Without the right to read, the keys cannot be counted, and an expired row need not be a deletion.
+        var hasOwnLimit = _settings is not { MaxDeletes: null, MaxDeletePercent: null };
+        if (deleted == 0 || (!hasOwnLimit && (deleted <= DefaultDeleteLimit.FewKeys || _comparer.Start is null)))
+        {
+            return null;
+        }
+
+        var before = _keysBefore ??= _comparer.Start is null ? 0 : Tally[RowOutcome.Deleted] - Tally[RowOutcome.Added]
+            + await new StoredRows(_keyspace, _cancellation).ListAsync(_settings.Prefix, _cancellation)
+                .AggregateAsync(0L, (keys, page) => keys + page.Count, _cancellation).ConfigureAwait(false);
+        return new DeletionCheck(_settings, Keys).Add(deleted, before, before - deleted + _added);
+    }
+
+    private QuicksilverException WithWritten(QuicksilverException refusal) => List.Batches is null ? refusal
+        : new(refusal.Code, KnownTexts.ReplaceNothingChanged(refusal.Message, "Nothing more was changed"), refusal.Outcome)
+        {
+            Reasons = refusal.Reasons,
+        };
 
     /// <summary>
     /// Invariant: a row is skipped only if its read includes all own writes of its key. In a replacement, a skipped row is also equal
@@ -263,8 +344,15 @@ internal sealed class Importer : IAsyncDisposable
 
     private async Task EndLoadAsync()
     {
-        await _mark.EndAsync(_cancellation).ConfigureAwait(false);
-        LoadAdvice = null;
+        if (_mark.IsMarked || _settings.IsReplacement || _settings.IsResumed)
+        {
+            await _mark.EndAsync(_cancellation).ConfigureAwait(false);
+            LoadAdvice = null;
+        }
+        else if (_repeated is { } keys)
+        {
+            LoadAdvice = await _mark.EndIfRepeatedAsync(key => keys.TryGet(key.Span, out _), _cancellation).ConfigureAwait(false);
+        }
     }
 
     /// <summary>The hub refuses the real run in the same way.</summary>

@@ -14,6 +14,9 @@ internal sealed class VanishedColumns(ImportSettings settings)
 
     private const int SampleRows = 1_000, MaxNames = 10_000, MaxShown = 5;
 
+    /// <summary>Stands for the column of a value that is no JSON object. Users call it <c>value</c>.</summary>
+    private const string Plain = "\0";
+
     /// <summary>How many stored rows of the sample have a name; -1 once a new row has had it.</summary>
     private readonly Dictionary<string, int> _rowsWith = [];
     private int _rows;
@@ -28,7 +31,7 @@ internal sealed class VanishedColumns(ImportSettings settings)
         }
 
         var isSampled = _rows < SampleRows;
-        foreach (var name in NamesOf(row.Mutation.Value.Span))
+        foreach (var name in NamesOf(row.Mutation.Value.Span).Union(row.LacksValue ? [] : [Plain]))
         {
             if (isSampled)
             {
@@ -64,6 +67,16 @@ internal sealed class VanishedColumns(ImportSettings settings)
             return null;
         }
 
+        if (names.Contains(Plain))
+        {
+            return new(
+                QuicksilverErrorCode.GuardRefused,
+                $"The {settings.InputName} lacks the column 'value', so JSON objects or empty values would replace the plain stored ones. "
+                + "Nothing was changed. If another column has the values, name it with --value-column. "
+                + $"If no reader needs plain values, repeat it with {settings.DropOption(["value"])}",
+                WriteOutcome.NotCommitted);
+        }
+
         var shown = string.Join(", ", names.Take(MaxShown).Select(name => $"'{Names.Shown(name)}'"));
         var more = names.Count > MaxShown ? $" and {names.Count - MaxShown} more" : "";
         return new(
@@ -75,8 +88,8 @@ internal sealed class VanishedColumns(ImportSettings settings)
     }
 
     private List<string> Find() =>
-        [.. _rowsWith.Where(one => one.Value >= settings.MinColumnRows && one.Value * 2 > _rows).Select(one => one.Key)
-            .Except(settings.DropColumns)];
+        [.. _rowsWith.Where(one => (one.Key is Plain || one.Value >= settings.MinColumnRows) && one.Value * 2 > _rows)
+            .Select(one => one.Key).Where(name => !settings.DropColumns.Contains(name is Plain ? "value" : name))];
 
     private void Note(string name, int rows)
     {
@@ -86,14 +99,19 @@ internal sealed class VanishedColumns(ImportSettings settings)
         }
     }
 
-    /// <summary>None if the value is not a JSON object.</summary>
+    /// <summary>None for an empty value, and <see cref="Plain"/> for any other that is not a JSON object.</summary>
     private static HashSet<string> NamesOf(ReadOnlySpan<byte> value)
     {
         HashSet<string> names = [];
         try
         {
             var json = new Utf8JsonReader(value);
-            if (value.TrimStart(" \t\r\n"u8).StartsWith("{"u8) && json.Read())
+            if (!value.TrimStart(" \t\r\n"u8).StartsWith("{"u8))
+            {
+                return value.IsEmpty ? [] : [Plain];
+            }
+
+            if (json.Read())
             {
                 for (; json.Read() && json.TokenType == JsonTokenType.PropertyName; json.Skip())
                 {
@@ -103,7 +121,7 @@ internal sealed class VanishedColumns(ImportSettings settings)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            names.Clear();
+            return [Plain];
         }
 
         return names;

@@ -9,8 +9,10 @@ namespace Quicksilver.Client;
 internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, LoadKind kind = LoadKind.Import)
 {
     /// <summary>What the user does if the load stops now; null unless this load has marked its prefix.</summary>
-    public string? Advice => !IsMarked ? null
-        : $"Tables, settings and flags of these keys wait until you repeat the load, or run 'qs keyspace accept-load {keyspace.Name}'"
+    public string? Advice => IsMarked ? Remedy : null;
+
+    private string Remedy =>
+        $"Tables, settings and flags of these keys wait until you repeat the load, or run 'qs keyspace accept-load {keyspace.Name}'"
             + (prefix.IsEmpty ? "." : " with its --prefix.");
 
     public bool IsMarked { get; private set; }
@@ -46,6 +48,41 @@ internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, 
         {
             return false;
         }
+    }
+
+    /// <summary>True if the prefix has the mark of a load. A caller that may not read the prefix gets false.</summary>
+    public async Task<bool> ExistsAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return FindOwn() is IKeyspace own
+                && (await own.GetManyAsync([LoadMarks.KeyOf(kind, prefix.Span)], ReadOptions.Linearizable, cancellation)
+                    .ConfigureAwait(false))[0] is not null;
+        }
+        catch (QuicksilverException e) when (!e.IsTransient)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Ends the mark of an earlier run if the input has all stored keys, and so repeats it. Otherwise returns advice.</summary>
+    public async Task<string?> EndIfRepeatedAsync(Func<Key, bool> isInInput, CancellationToken cancellation)
+    {
+        try
+        {
+            if (await new StoredRows(keyspace, cancellation).ListAsync(prefix, cancellation)
+                .AllAsync(page => page.All(isInInput), cancellation).ConfigureAwait(false))
+            {
+                await RemoveAsync(cancellation).ConfigureAwait(false);
+                return null;
+            }
+        }
+        catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
+        {
+            // The keys are written, so the run has not failed.
+        }
+
+        return $"An earlier load of this prefix is still unfinished. {Remedy}";
     }
 
     /// <summary>For each complete load: it may repeat one that has stopped. Throws only if this load has set the mark.</summary>

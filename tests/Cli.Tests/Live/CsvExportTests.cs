@@ -52,7 +52,7 @@ public sealed class CsvExportTests(LiveNode node) : IDisposable
         var from = await KeyspaceAsync(
             [.. s_texts.Select(text => Put(text, text == "key" ? "value" : text)), .. values.Select((text, i) => Put($"v{i}", text))]);
         var (file, _) = await RoundTripAsync(from, separator == "," ? [] : ["--separator", separator]);
-        Assert.StartsWith($"\uFEFFkey{separator}value\r\n", file, StringComparison.Ordinal);
+        Assert.StartsWith($"\uFEFFkey{separator}\"value\"\r\n", file, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -144,6 +144,121 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         await QsAsync("get KS k269999");
     }
 
+    [Theory]
+    [InlineData("key,value\na,2\na,1\n", "line 3 cannot be skipped")]
+    [InlineData("key,value\na,2\na,{\n", "line 3 cannot be skipped")]
+    [InlineData("key,value\na,{\na,2\n", "line 3 cannot be skipped")]
+    [InlineData("key,value\na,2\nb,\"3\nc,4\n", "line 3 cannot be skipped")]
+    [InlineData("key,value\n<html>502</html>\n", "no line that can be imported")]
+    public async Task Rows_are_not_skipped_if_the_result_would_be_wrong(string file, string cause)
+    {
+        await QsAsync("put KS a 1");
+        Write("rows.csv", file);
+        var run = await QsAsync("import KS ~/rows.csv --json-column value --skip-bad-rows", ExitCodes.Error);
+        Assert.Contains(cause, run.Errors, StringComparison.Ordinal);
+        Assert.Equal("a=1", await KeysAsync());
+    }
+
+    [Theory]
+    [InlineData("key,price\na,1\n")]
+    [InlineData("key\na\n")]
+    [InlineData("""[{"key":"a","price":1}]""")]
+    public async Task Plain_values_are_a_column_that_can_vanish(string file)
+    {
+        await QsAsync("put KS a 1");
+        Write("rows", file);
+        const string Import = "import KS ~/rows --key-column key";
+        Assert.Contains("lacks the column 'value'", (await QsAsync(Import, ExitCodes.Guarded)).Errors, StringComparison.Ordinal);
+        await QsAsync($"{Import} --drop-column value");
+
+        // A table that has the column may empty its cells.
+        await QsAsync("put KS a 1");
+        Write("rows", "key,value\na,\n");
+        await QsAsync(Import);
+    }
+
+    [Fact]
+    public async Task A_pipe_that_has_written_rows_still_replaces_none_that_would_lose_a_column()
+    {
+        await QsAsync("""put KS old {"price":"1"}""");
+        var run = await PipeAsync($"key,cost\n{Lines(1, 30_000, "1")}old,1\n", "--format csv");
+        Assert.Equal(ExitCodes.Guarded, run.Code);
+        Assert.Contains("Nothing more was changed", run.Errors, StringComparison.Ordinal);
+        Assert.Contains("price", (await QsAsync("get KS old")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Expired_records_have_the_limits_of_missing_keys_also_in_a_pipe()
+    {
+        Write("rows.csv", "key,end\n" + Lines(1, 40, ""));
+        await QsAsync("import KS ~/rows.csv --expires-column end");
+        var expired = "key,end\n" + Lines(1, 30, "2020-01-01T00:00Z");
+        Write("rows.csv", expired);
+        var refusal = await QsAsync("import KS ~/rows.csv --expires-column end", ExitCodes.Guarded);
+        Assert.Contains("has expired records for 30 of 40 keys", refusal.Errors, StringComparison.Ordinal);
+        Assert.Equal(ExitCodes.Guarded, (await PipeAsync(expired, "--expires-column end")).Code);
+
+        await QsAsync("guard set KS --deletes 20 --yes");
+        var run = await PipeAsync(expired, "--expires-column end --batch 5 --max-delete 100%");
+        Assert.Contains("The guard 'deletes'", run.Errors, StringComparison.Ordinal);
+        Assert.InRange((await KeysAsync()).Split(' ').Length, 20, 40);
+        await QsAsync("import KS ~/rows.csv --expires-column end --max-delete 100% --override-guard");
+        Assert.Equal(10, (await KeysAsync()).Split(' ').Length);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(" --delete-missing --yes")]
+    public async Task An_unchanged_list_whose_rows_all_expire_is_not_written_but_judged(string mode)
+    {
+        Write("rows.csv", $"key,end\na,{TimeProvider.System.GetUtcNow().AddDays(1).ToUnixTimeSeconds()}\n");
+        var import = $"import KS ~/rows.csv --expires-column end{mode}";
+        await QsAsync(import);
+        Assert.Equal("Nothing was changed. 1 record was already up to date.\n", (await QsAsync(import)).Output);
+        await StageAsync();
+        await QsAsync(import, ExitCodes.Guarded);
+    }
+
+    [Theory]
+    [InlineData("import", "", "A=1\nB=2\nC=3\n")]
+    [InlineData("import", " --delete-missing --yes", "A=1\n")]
+    [InlineData("apply", "", "A=1\nB=2\nC=3\n")]
+    public async Task The_mark_of_a_stopped_load_outlives_another_input_and_ends_with_a_whole_one(string verb, string mode, string whole)
+    {
+        var command = $"{verb} KS ~/rows --format env";
+        Write("rows", "B=2\n");
+        await QsAsync($"{command}{(verb == "apply" ? " --owner one" : "")}");
+        var mark = new LoadMark(Node.Client.Keyspace(Name), default, verb == "apply" ? LoadKind.Apply : LoadKind.Import);
+        await mark.BeginAsync(Stop);
+
+        Write("rows", "A=1\n");
+        var other = await QsAsync($"{command}{(verb == "apply" ? " --owner two" : "")}");
+        Assert.Contains("qs keyspace accept-load", other.Errors, StringComparison.Ordinal);
+        Assert.True(await mark.ExistsAsync(Stop));
+
+        await QsAsync("delete KS A");
+        Write("rows", whole);
+        await QsAsync($"{command}{mode}{(verb == "apply" ? " --owner one" : "")}");
+        Assert.False(await mark.ExistsAsync(Stop));
+    }
+
+    [Fact]
+    public async Task A_resumed_pipe_ends_the_mark_of_its_load()
+    {
+        var rows = "key,value\n" + Lines(1, 20, "1");
+        await PipeAsync(rows + "cut", "--format csv --batch 5");
+        var mark = new LoadMark(Node.Client.Keyspace(Name), default);
+        Assert.True(await mark.ExistsAsync(Stop));
+        await PipeAsync(rows + "cut,1\n", "--format csv --from 22");
+        Assert.False(await mark.ExistsAsync(Stop));
+    }
+
+    private async Task<QsRun> PipeAsync(string text, string options)
+    {
+        using var pipe = new MemoryStream(Encoding.UTF8.GetBytes(text));
+        return await Node.QsAsync(pipe, WordsOf($"import KS - {options}"));
+    }
+
     private static string LastLine(QsRun run) => Encoding.UTF8.GetString(run.Bytes.AsSpan(^300));
 
     private static string Lines(int first, int count, string cells) =>

@@ -24,7 +24,8 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         {
             if (file.Read(row) is { } record)
             {
-                yield return record;
+                // An open quote may have swallowed other rows.
+                yield return record.Problem is not null && row.HasSeveralLines ? record with { IsUnskippable = true } : record;
             }
         }
 
@@ -59,11 +60,11 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         try
         {
             key = _values.KeyOf(row);
-            return _records.Make(row.Line, key, _values.ValueOf(row), WarningOf(row, key), _values.ExpiryOf(row));
+            return _records.Make(row.Line, key, _values.ValueOf(row), WarningOf(row, key), _values.ExpiryOf(row), _values.LacksValue);
         }
         catch (FormatException e) when (e is not TwoMeaningsException)
         {
-            return TableRecords.Bad(row.Line, key, e.Message);
+            return _records.Bad(row.Line, key, e.Message);
         }
     }
 

@@ -72,6 +72,11 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     /// <summary>True if a cell has quotes in a file that has them only where they are needed.</summary>
     public bool MarksAsText(TextRow row, int column) => !QuotesAll && row.IsQuoted(column);
 
+    /// <summary>Many programs quote all cells below a plain header. Where its quotes count, an export quotes its second name.</summary>
+    public bool MarksNumberAsText(TextRow row, int column) => MarksAsText(row, column)
+        && ((Quoted is [false, true, ..] && Names is ["key", var second, ..] && !second.Contains(Separator, StringComparison.Ordinal))
+            || row.Cells.Where((cell, at) => cell.Length > 0 && !row.IsQuoted(at)).Any());
+
     /// <summary>True for a copy of the header, as in files that were joined.</summary>
     public bool IsRepeatedBy(TextRow row) => row.Cells.Length >= Names.Length
         && Clean(row.Cells[0]).Equals(Names[0], StringComparison.OrdinalIgnoreCase)

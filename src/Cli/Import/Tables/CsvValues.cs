@@ -50,6 +50,9 @@ internal sealed class CsvValues
     /// <summary>The last column that is read.</summary>
     public int LastColumn { get; }
 
+    /// <summary>True if no column is the whole value.</summary>
+    public bool LacksValue => _isObject;
+
     public int FirstKey => _keys[0];
 
     /// <summary>The refusal of a table that has other columns beside <c>value</c>.</summary>
@@ -107,7 +110,7 @@ internal sealed class CsvValues
     private string KeyPartOf(TextRow row, int column) => TableRecords.KeyPart(CellOf(row, column), _header.MarksAsText(row, column));
 
     private string? StoredCellOf(TextRow row, int column) =>
-        CellOf(row, column) is { } cell ? _rules[column].Read(cell, row.Line, _header.MarksAsText(row, column)) : null;
+        CellOf(row, column) is { } cell ? _rules[column].Read(cell, row.Line, _header.MarksNumberAsText(row, column)) : null;
 
     /// <summary>Null for the source's null.</summary>
     private string? CellOf(TextRow row, int column)

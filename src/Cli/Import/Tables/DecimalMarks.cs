@@ -39,6 +39,9 @@ internal sealed partial class DecimalMarks
             : null;
     }
 
+    /// <summary>True for a number like <c>1.299</c>.</summary>
+    public static bool IsDoubtful(ReadOnlySpan<char> text) => text is [_, .., '.', _, _, _] && Thousands().IsMatch(text);
+
     /// <summary>For a column whose mark the user has named.</summary>
     public void AddKnownComma() => _hasSureComma = true;
 
@@ -61,7 +64,7 @@ internal sealed partial class DecimalMarks
         }
         else if (text.Contains('.'))
         {
-            var isDoubtful = text is [_, .., '.', _, _, _] && Thousands().IsMatch(text);
+            var isDoubtful = IsDoubtful(text);
             _hasSurePoint |= !isDoubtful && text.Count('.') == 1;
             FirstDoubtful = FirstDoubtful == 0 && isDoubtful && !isText ? row : FirstDoubtful;
         }

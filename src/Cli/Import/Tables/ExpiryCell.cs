@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -10,7 +11,7 @@ internal static class ExpiryCell
     private static readonly DateCell s_instant = new(typeof(DateTimeOffset), ""), s_local = new(typeof(DateTime), "");
 
     /// <summary>
-    /// Returns null for never. Throws <see cref="FormatException"/>, or <see cref="TwoMeaningsException"/> if the time zone is unknown.
+    /// Returns null for never. Throws <see cref="FormatException"/>, or <see cref="TwoMeaningsException"/> if the cell is not clear.
     /// </summary>
     /// <param name="place">Such as <c>line 3</c>.</param>
     public static DateTimeOffset? Read(string? cell, CsvColumns columns, string place)
@@ -24,6 +25,12 @@ internal static class ExpiryCell
 
         var time = Parse(text, columns.TimeZone, place) ?? throw new FormatException(
             $"its column '{columns.Expires}' is not a time such as 2026-01-31T12:00:00Z, or seconds since 1970");
+        if (time < ImportRecord.FirstExpiry)
+        {
+            throw new TwoMeaningsException($"{place} has an expiry time so early that it may mean never. "
+                + $"If it does, add --null {Shell.Word(text)}. If the row has expired, give it a later time.");
+        }
+
         return time - TimeProvider.System.GetUtcNow() <= Limits.MaxTimeToLive ? time : throw new FormatException(
             $"its column '{columns.Expires}' is more than {Limits.MaxTimeToLive.Days} days ahead. "
             + "If that time means never, leave the cell empty, or name its text with --null");
@@ -55,9 +62,9 @@ internal static class ExpiryCell
         var local = DateTime.Parse(written.Trim('"'), CultureInfo.InvariantCulture);
         return zone switch
         {
+            _ when local < ImportRecord.FirstExpiry.UtcDateTime => DateTimeOffset.UnixEpoch,
             null => throw new TwoMeaningsException($"{place} has an expiry time without a time zone. "
                 + "Name the zone, as in --time-zone UTC or --time-zone Europe/Berlin. A date means the start of its day."),
-            _ when local.Year < 1970 => DateTimeOffset.UnixEpoch,
             _ when zone.IsInvalidTime(local) || zone.IsAmbiguousTime(local) =>
                 throw new FormatException($"its expiry time is in the hour in which {zone.Id} changes its clocks. Add its offset"),
             _ => new DateTimeOffset(local, zone.GetUtcOffset(local)),

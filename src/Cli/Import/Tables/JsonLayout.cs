@@ -70,7 +70,7 @@ internal sealed record JsonLayout(string? Path = null, bool IsArray = false, boo
 
         var end = isComplete ? (int)reader.BytesConsumed : head.Length;
         var hasNext = !head[end..].TrimStart(" \t\r\n"u8).IsEmpty;
-        var isRow = columns.Rows == "." || (found.Arrays is [] ? found.HasKey || hasNext : found.HasKey && hasNext);
+        var isRow = columns.Rows == "." || (found.Arrays is [] && (found.HasKey || hasNext));
         if (isRow && (isComplete || isLast))
         {
             // Rows that follow each other on one line are not lines.

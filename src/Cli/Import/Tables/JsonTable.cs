@@ -32,11 +32,11 @@ internal sealed class JsonTable(ImportContext context, string unit)
             var expires = _columns.Expires is { } name && Find(name) is { } time
                 ? ExpiryCell.Read(TextOf(time, number), _columns, $"{unit} {number}")
                 : null;
-            return _records.Make(number, key, ValueOf(number), expires: expires);
+            return _records.Make(number, key, ValueOf(number), expires: expires, lacksValue: _only is null);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or (FormatException and not TwoMeaningsException))
         {
-            return TableRecords.Bad(number, key, e switch
+            return _records.Bad(number, key, e switch
             {
                 JsonException json => $"it is not valid JSON, or was truncated, at byte {json.BytePositionInLine + 1}",
                 InvalidOperationException => RecordReader.HalfCharacter,
@@ -84,6 +84,13 @@ internal sealed class JsonTable(ImportContext context, string unit)
                 [] when Find("value") is { IsStored: true } => "value",
                 _ => null,
             };
+        }
+
+        if (_only is null && _columns is { KeepsKey: false, Values: [] } && Find("value") is { IsStored: true })
+        {
+            throw new TwoMeaningsException(
+                $"{unit} {number} has the field 'value', and the first row lacks it. To store only the value, add --value-column value. "
+                + "To store JSON objects, name each field with --value-column, or add --keep-key-column.");
         }
 
         _hasRows = true;

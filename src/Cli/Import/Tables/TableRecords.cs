@@ -25,6 +25,7 @@ internal sealed class TableRecords(ImportContext context, string unit = "line")
         ? ", or repeat --key-column to join several columns into the key"
         : ", or add a --key-column, or choose a --key-separator that no cell contains";
 
+    /// <param name="ValueHash">Odd, or 0 for a bad row.</param>
     private readonly record struct Seen(uint Line, uint ValueHash);
 
     /// <summary>Returns a cell that can be a key or a part of one, or throws <see cref="FormatException"/>.</summary>
@@ -37,12 +38,18 @@ internal sealed class TableRecords(ImportContext context, string unit = "line")
         _ => cell,
     };
 
+    /// <summary>It cannot be skipped if a good row has its key, because that row would then win.</summary>
     /// <param name="key">Null if it is not known.</param>
-    public static ReadRecord Bad(long line, string? key, string problem) =>
-        new(line, null, problem) { Key = key is null ? null : Encoding.UTF8.GetBytes(key) };
+    public ReadRecord Bad(long line, string? key, string problem)
+    {
+        var bytes = key is null ? null : Encoding.UTF8.GetBytes(key);
+        var hasGoodRow = bytes is not null && !_seen.TryAdd(bytes, new((uint)line, 0), out var first) && first.ValueHash != 0;
+        return new(line, null, problem) { Key = bytes, IsUnskippable = hasGoodRow };
+    }
 
     /// <param name="warning">About the line; null for none.</param>
-    public ReadRecord Make(long line, string key, byte[] value, string? warning = null, DateTimeOffset? expires = null)
+    public ReadRecord Make(
+        long line, string key, byte[] value, string? warning = null, DateTimeOffset? expires = null, bool lacksValue = false)
     {
         var read = RecordReader.Try(line, () => ImportRecord.Of(Encoding.UTF8.GetBytes(key), value));
         if (read.Record is not { } record)
@@ -50,13 +57,13 @@ internal sealed class TableRecords(ImportContext context, string unit = "line")
             return Bad(line, key, read.Problem!);
         }
 
-        read = expires is null ? read : read with { Record = record with { Expires = expires } };
+        read = expires is null && !lacksValue ? read : read with { Record = record with { Expires = expires, LacksValue = lacksValue } };
         if (!key.StartsWith(context.Prefix, StringComparison.Ordinal))
         {
             return read;
         }
 
-        var hash = XxHash32.HashToUInt32(value, seed: expires?.UtcTicks.GetHashCode() ?? 0);
+        var hash = XxHash32.HashToUInt32(value, seed: expires?.UtcTicks.GetHashCode() ?? 0) | 1;
         if (_seen.TryAdd(record.Key.Span, new((uint)line, hash), out var first))
         {
             return warning is null ? read : read with { Warnings = Warn(line, warning).Warnings };
@@ -64,7 +71,8 @@ internal sealed class TableRecords(ImportContext context, string unit = "line")
 
         return first.ValueHash == hash
             ? Warn(line, _repeats)
-            : Bad(line, key, $"its key '{key}' has another value on {unit} {first.Line}. Remove one of the two {unit}s{KeyAdvice}");
+            : Bad(line, key, $"its key '{key}' has another value on {unit} {first.Line}. Remove one of the two {unit}s{KeyAdvice}")
+                with { IsUnskippable = true };
     }
 
     /// <summary>A line that has only a warning.</summary>

@@ -16,6 +16,8 @@ internal readonly record struct TextRow(long Line, string[] Cells, string? Probl
     /// <summary>False for a last row that may have been cut short.</summary>
     public bool HasLineEnd { get; init; }
 
+    public bool HasSeveralLines { get; init; }
+
     /// <summary>True for a last row at which the writer of a pipe may have failed.</summary>
     public bool MayBeCut { get; init; }
 
@@ -98,6 +100,7 @@ internal sealed class TextRows : IDisposable
         return new(line, cells, problem)
         {
             HasLineEnd = hasLineEnd,
+            HasSeveralLines = raw.AsSpan().TrimEnd("\r\n").ContainsAny('\r', '\n'),
             MayBeCut = _mayBeCut && !hasLineEnd && line > 1,
             Quoted = _hasQuotes && raw.Contains('"') ? FindQuoted(raw, _parser.Delimiter[0], cells.Length) : null,
         };
