@@ -10,7 +10,7 @@ internal readonly record struct MaxDelete(long? Keys, double? Percent)
 
     public static Option<string[]> CreateOption() => new(Option)
     {
-        Description = "Delete nothing if the file lacks more keys: a number, or a share of the keys below the prefix such as 5%; "
+        Description = "Change nothing if more keys would be deleted: a number, or a share of the keys below the prefix such as 5%; "
             + "repeat it for both. Default: 10 keys, or more if half of the keys stay and the list shrinks by at most 20%",
         HelpName = "N|N%",
     };

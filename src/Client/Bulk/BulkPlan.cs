@@ -105,8 +105,8 @@ internal sealed class BulkPlan
 
             if (sorted[i].Kind == MutationKind.DeletePrefix)
             {
-                return $"A transaction with a prefix delete may have {Limits.MaxMutations} mutations, {Limits.MaxConditions} conditions and "
-                    + $"{Limits.MaxTransactionBytes >> 20} MiB. Delete the keys one by one, or use ReplaceAsync.";
+                return $"A transaction with a prefix delete may have {Limits.MaxMutations} mutations, {Limits.MaxConditions} conditions "
+                    + $"and {Limits.MaxTransactionBytes >> 20} MiB. Delete the keys one by one, or use ReplaceAsync.";
             }
 
             if (i > 0 && sorted[i].Key == sorted[i - 1].Key)

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Reads the pages of a bulk transaction that has too many changes for one answer of a watch, and joins them to one event.</summary>
+/// <summary>Reads the pages of a bulk transaction that is too large for one answer of a watch, and joins them to one event.</summary>
 internal static class PagedRevision
 {
     /// <summary>Returns the answer that goes on from the cursor, and its events. A refusal has no events.</summary>

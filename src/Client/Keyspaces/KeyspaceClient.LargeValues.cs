@@ -48,8 +48,8 @@ internal sealed partial class KeyspaceClient
 
     /// <summary>A transaction with values that are too long for it: they are uploaded before, and it refers to them.</summary>
     private async ValueTask<CommitResult> CommitLargeAsync(
-        string operation, IReadOnlyCollection<Condition> conditions, Mutation[] mutations, WriteOptions? options, CancellationToken cancellation,
-        string? ifUnknown = null)
+        string operation, IReadOnlyCollection<Condition> conditions, Mutation[] mutations, WriteOptions? options,
+        CancellationToken cancellation, string? ifUnknown = null)
     {
         using var span = StartSpan(operation);
         try

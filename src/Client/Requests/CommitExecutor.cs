@@ -84,7 +84,8 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         _ => false,
     };
 
-    private async ValueTask<OperationId> PrepareAsync(WriteCommand command, WriteOptions? options, Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<OperationId> PrepareAsync(
+        WriteCommand command, WriteOptions? options, Deadline deadline, CancellationToken cancellation)
     {
         var givenId = options?.OperationId;
         try
@@ -103,7 +104,8 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         }
     }
 
-    private async ValueTask<OperationId> NewOperationIdAsync(ValueId? random, BatchId? batch, Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<OperationId> NewOperationIdAsync(
+        ValueId? random, BatchId? batch, Deadline deadline, CancellationToken cancellation)
     {
         if (session.FreshLogTime is not { } logTime)
         {

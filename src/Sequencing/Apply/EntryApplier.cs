@@ -537,8 +537,8 @@ public sealed class EntryApplier
         var (access, guards) = (_access.Policies.After(keyspace, mutations), _guards.Policies.After(keyspace, mutations));
         var rollouts = _rollouts.Policies.After(keyspace, mutations);
         var revision = _batch.Append(
-            keyspace, now, operationId, requestHash, principal, mutations, overridden == GuardKind.None ? default : Encoding.ASCII.GetBytes(GuardRule.WordsOf(overridden)),
-            manifest?.ToBytes());
+            keyspace, now, operationId, requestHash, principal, mutations,
+            overridden == GuardKind.None ? default : Encoding.ASCII.GetBytes(GuardRule.WordsOf(overridden)), manifest?.ToBytes());
         _access.Policies.Become(access);
         _guards.Policies.Become(guards);
         _rollouts.Policies.Become(rollouts);

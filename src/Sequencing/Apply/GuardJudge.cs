@@ -190,7 +190,9 @@ internal sealed partial class GuardJudge(ApplyBatch batch, AccessJudge access, R
 
         // No further than it takes to know.
         var enough = Math.Min((((long)count * 100) + percent - 1) / percent, GuardRule.MaxCountedKeys);
-        return rule.IsTooLargeShare(count, CountKeys(keyspace, default, (int)enough)) ? new(GuardKind.Deletes, $"{count} keys would be deleted at once, more than {percent}%") : null;
+        return rule.IsTooLargeShare(count, CountKeys(keyspace, default, (int)enough))
+            ? new(GuardKind.Deletes, $"{count} keys would be deleted at once, more than {percent}%")
+            : null;
     }
 
     /// <summary>Keys that are there before the transaction and not behind it.</summary>

@@ -38,7 +38,8 @@ public static class RecordFormat
 
     /// <summary>Bytes of a record.</summary>
     public static int SizeOf(
-        ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default, ReadOnlySpan<byte> manifest = default) =>
+        ReadOnlySpan<byte> principal, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> overridden = default,
+        ReadOnlySpan<byte> manifest = default) =>
         FixedBytes + ByteWriter.SizeOfBytes(principal.Length) + 1 + SizeOfExtension(manifest) + SizeOfExtension(overridden)
         + mutations.Length + ChainBytes;
 

@@ -120,7 +120,7 @@ public sealed class WordingTests(LiveNode node) : KeyspaceStory(node)
     public async Task One_key_is_counted_in_the_singular()
     {
         await PutAsync("a");
-        await ExpectOutputAsync("export KS ~/rows", 0, "Exported 1 key to *");
+        await ExpectOutputAsync("export KS ~/rows", 0, "Exported 1 key at revision * to *");
         await ExpectOutputAsync("keyspace size KS", 0, "KS\t1 key\t* bytes");
         await QsAsync("keyspace delete KS");
         await ExpectOutputAsync("keyspace undelete KS", 0, "Restored 1 key to keyspace 'KS' from before the deletion at revision *.");
