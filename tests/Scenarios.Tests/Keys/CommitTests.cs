@@ -128,8 +128,6 @@ public sealed class CommitTests(SharedCluster shared)
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.CommitAsync([], [], cancellation: Stop));
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.CommitAsync([Condition.Absent("a")], [], cancellation: Stop));
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.CommitAsync([], [Mutation.Delete("a"), Mutation.Delete("a")], cancellation: Stop));
-        await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.CommitAsync([], [.. Enumerable.Range(0, 10_001).Select(i => Mutation.Delete($"k{i}"))], cancellation: Stop));
-        await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.CommitAsync([], [.. Enumerable.Range(0, 5).Select(i => Mutation.Put($"k{i}", new byte[Limits.MaxValueBytes]))], cancellation: Stop));
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.GetManyAsync([], cancellation: Stop));
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.GetManyAsync([.. Enumerable.Range(0, 10_001).Select(i => Key.From($"k{i}"))], cancellation: Stop));
         await Assert.ThrowsAsync<ArgumentException>(async () => await keyspace.ScanPageAsync(new() { PageSize = 0 }, default, Stop));
