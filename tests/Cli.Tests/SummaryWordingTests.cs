@@ -21,8 +21,8 @@ public sealed class SummaryWordingTests
         Assert.Equal("qs: No key can be restored.", UndoSummary.OfPreview(new(new(3), new(5), [], [Key.From("a")], [], new(2))));
 
     [Theory]
-    [InlineData(Limits.MaxConditions, "--yes")]
-    [InlineData(Limits.MaxConditions + 1, "--yes --in-parts")]
+    [InlineData(Limits.MaxBulkMutations, "--yes")]
+    [InlineData(Limits.MaxBulkMutations + 1, "--yes --in-parts")]
     public void The_preview_of_an_undo_names_the_options_that_its_size_needs(int keys, string options)
     {
         UndoStep[] steps = [.. Enumerable.Range(0, keys).Select(i => new UndoStep(Key.From($"{i}"), new(4), true, null))];

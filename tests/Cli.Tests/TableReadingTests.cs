@@ -103,6 +103,8 @@ public sealed class TableReadingTests
     {
         var refusal = await Assert.ThrowsAsync<TwoMeaningsException>(() => ReadAsync(text, options));
         Assert.Contains(advice, refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("--rows ..", refusal.Message, StringComparison.Ordinal);
+        Assert.True(!refusal.Message.Contains("may mean never") || refusal.Message.Contains("in all other columns too"));
         Assert.Equal(expected, await ReadAsync(text, $"{options} {advice.Replace("'", "", StringComparison.Ordinal)}"));
     }
 

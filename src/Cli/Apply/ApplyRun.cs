@@ -69,7 +69,9 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         }
 
         var hadMark = request.IsApply && await mark.ExistsAsync(run.Cancellation);
-        async Task EndLoadAsync()
+
+        // Returns true if the mark of an earlier run stays.
+        async Task<bool> EndLoadAsync()
         {
             if (mark.IsMarked)
             {
@@ -77,8 +79,11 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             }
             else if (hadMark && await mark.EndIfRepeatedAsync(desired.Values.ContainsKey, run.Cancellation) is { } advice)
             {
-                await run.Errors.WriteLineAsync($"qs: {advice}");
+                await run.Errors.WriteLineAsync($"qs: The keys were written. {advice}");
+                return true;
             }
+
+            return false;
         }
 
         if (request.IsApply && list.Count > 0)
@@ -86,16 +91,18 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return await CommitAsync(list, mark, EndLoadAsync, printer, compared);
         }
 
+        var readersWait = false;
         if (request.IsApply)
         {
             run.StagedWrites.Add(request.Keyspace, []);
-            await EndLoadAsync();
+            readersWait = await EndLoadAsync();
         }
 
         WarnOfBatches(list);
         var (outcome, text) = list.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
-        printer.PrintOutcome(outcome, $"{text} revision {compared}", compared);
-        return request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
+        printer.PrintOutcome(outcome, $"{text} revision {compared}", compared, readersWait);
+        return readersWait ? ExitCodes.Error
+            : request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
     }
 
     /// <param name="firstLoad">Null if the prefix has keys.</param>
@@ -278,7 +285,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return null;
     }
 
-    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, Func<Task> endLoad, PlanPrinter printer, Revision compared)
+    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, Func<Task<bool>> endLoad, PlanPrinter printer, Revision compared)
     {
         try
         {
@@ -297,10 +304,10 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var revision = list.Revision > compared ? list.Revision : compared;
         if (list.FailedKey is not { } changed)
         {
-            await endLoad();
+            var readersWait = await endLoad();
             var parts = list.Transactions > 1 ? $", in {list.Transactions} transactions" : "";
-            printer.PrintOutcome("committed", $"applied at revision {revision}{parts}", revision);
-            return ExitCodes.Ok;
+            printer.PrintOutcome("committed", $"applied at revision {revision}{parts}", revision, readersWait);
+            return readersWait ? ExitCodes.Error : ExitCodes.Ok;
         }
 
         printer.PrintOutcome("conditionFailed", list.Written > 0 ? "partly applied" : "rejected", revision);

@@ -40,7 +40,7 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
     /// <summary>The last line. Workflows read the number after its word "revision".</summary>
     /// <param name="outcome">For scripts.</param>
     /// <param name="text">For people.</param>
-    public void PrintOutcome(string outcome, string text, Revision revision)
+    public void PrintOutcome(string outcome, string text, Revision revision, bool readersWait = false)
     {
         if (!run.Json)
         {
@@ -56,6 +56,10 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
             json.WriteNumber("revision", revision.Value);
             counts.ForEach(count => json.WriteNumber(count.Name, count.Keys));
             json.WriteNumber("unchanged", plan.Unchanged);
+            if (readersWait)
+            {
+                json.WriteBoolean("readersWait", true);
+            }
         });
     }
 

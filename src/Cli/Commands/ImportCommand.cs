@@ -34,6 +34,7 @@ internal static class ImportCommand
             Description = "Also delete the keys that the file lacks; only shows the changes without --yes. A file that was exported with --prefix needs the same --prefix",
         };
         var maxDelete = MaxDelete.CreateOption();
+        maxDelete.Description += ". A pipe has no default";
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an interrupted import at the line or record that it printed", HelpName = "NUMBER" };
         var inOrder = new Option<bool>("--in-order")

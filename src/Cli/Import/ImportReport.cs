@@ -26,6 +26,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     private ImportSummary Summary => new(plan, _tally, importer.IsAtomic)
     {
         Reason = importer.List.Reason, Invalid = complaints.IsRefused ? 0 : complaints.Count + complaints.ByDesign, Outside = Outside,
+        IsCompared = importer.IsCompared,
     };
 
     public void AddLeftOut(ReadRecord read)
@@ -101,7 +102,7 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
 
         if (importer.LoadAdvice is { } advice)
         {
-            run.Errors.WriteLine($"qs: {advice}");
+            run.Errors.WriteLine($"qs: {(isFinished ? "The keys were written. " : "")}{advice}");
         }
 
         if (run.Json)
@@ -134,6 +135,11 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         if (ForeseenRefusal is { } refusal)
         {
             json.WriteString("refusal", refusal);
+        }
+
+        if (importer.LoadAdvice is not null)
+        {
+            json.WriteBoolean("readersWait", true);
         }
 
         if (ResumeAt is { } from)

@@ -92,7 +92,7 @@ internal sealed class ImportRun
         }
 
         await _segments.WarnAsync(_run, _keyspace.Value);
-        return _plan.Writes || _plan.IsDryRun ? ExitCodes.Ok : ExitCodes.Usage;
+        return _importer.LoadAdvice is not null ? ExitCodes.Error : _plan.Writes || _plan.IsDryRun ? ExitCodes.Ok : ExitCodes.Usage;
     }
 
     /// <summary>A file is read to its end also after a bad row, so that one run reports all of them.</summary>
@@ -103,9 +103,10 @@ internal sealed class ImportRun
         while (!(_complaints.IsRefused && _settings.List.Always == BatchReason.Pipe) && await NextAsync(reading))
         {
             var read = RecordReader.Below(_plan.Into, reading.Current);
-            if (read.Record is { IsChange: true } or { Event: ImportEvent.Progress })
+            if (read.Record is { IsChange: true } or { Event: ImportEvent.Progress } && await _importer.BeginChangesAsync() is { } advice)
             {
-                await _importer.BeginChangesAsync();
+                _progress.Clear();
+                await _run.Errors.WriteLineAsync($"qs: {advice}");
             }
 
             if (_rows.Select(read) is { } row && !_complaints.IsRefused)

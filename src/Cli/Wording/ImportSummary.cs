@@ -13,6 +13,9 @@ internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isA
 
     public long Outside { get; init; }
 
+    /// <summary>False if it is not known which of the deleted keys were stored.</summary>
+    public bool IsCompared { get; init; } = true;
+
     private long Deleted => tally[RowOutcome.Deleted];
 
     public string OfPreview(bool isRefused)
@@ -36,7 +39,9 @@ internal sealed class ImportSummary(ImportPlan plan, ImportTally tally, bool isA
     public string OfResult(bool isFinished)
     {
         // A deletion in the output of 'qs watch' can be that of a whole prefix.
-        var deletions = plan.DeletesMissing ? $"deleted {Count(Deleted, "key")}" : $"applied {Count(Deleted, "deletion")}";
+        var deletions = plan.DeletesMissing ? $"deleted {Count(Deleted, "key")}"
+            : IsCompared ? $"applied {Count(Deleted, "deletion")}"
+            : $"sent {Count(Deleted, "deletion")} of keys that may not have existed";
         var changes = ListNonZero((tally.Put, $"imported {DescribePuts()}"), (Deleted, deletions));
         if (isFinished)
         {

@@ -19,8 +19,7 @@ internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)
     {
         (_missing, _before) = (_missing + missing, _before + Math.Max(before, missing));
         var ifComplete = settings.IsReplacement ? $"If the {settings.InputName} is complete" : "If that is meant";
-        if (settings is { MaxDeletes: null, MaxDeletePercent: null, List.Options.OverrideGuard: false }
-            && (IsOneFolder || DefaultDeleteLimit.IsExceeded(_missing, _before, after)))
+        if (settings.HasDefaultLimit && (IsOneFolder || DefaultDeleteLimit.IsExceeded(_missing, _before, after)))
         {
             var folder = IsOneFolder ? $"All its keys start with '{input.Folder}': to replace only such keys, give that as the prefix. " : "";
             return Refuse("the default limit", $"{folder}{ifComplete}, repeat it with {settings.NoLimitOption}");
@@ -28,6 +27,17 @@ internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)
 
         return FindExceededLimit() is { } limit ? Refuse(limit, $"{ifComplete}, raise that limit.") : null;
     }
+
+    /// <summary>For expired rows that exceed the job's number, or need a share of a prefix that the caller may not list.</summary>
+    public QuicksilverException RefuseUncounted(long deleted) => new(
+        QuicksilverErrorCode.GuardRefused,
+        $"The {settings.InputName} has expired records for {deleted} {(deleted == 1 ? "key" : "keys")}" + (deleted > settings.MaxDeletes
+            ? $", which is more than {settings.MaxDeletesOption} of {settings.MaxDeletes} permits. Nothing was changed. "
+                + "If that is meant, raise that limit."
+            : ". The limit on deletions is a share of all keys of the prefix, which the caller may not read. Nothing was changed. "
+                + "Give a --prefix that the caller may read, or only a number as the limit, "
+                + $"as in {settings.MaxDeletesOption} {deleted}"),
+        WriteOutcome.NotCommitted);
 
     private string? FindExceededLimit()
     {

@@ -29,6 +29,10 @@ internal sealed record ImportSettings
     /// <inheritdoc cref="ReplaceOptions.MaxDeletePercent"/>
     public double? MaxDeletePercent { get; init; }
 
+    /// <summary>A pipe has no <see cref="DefaultDeleteLimit"/>, because a feed that never ends would reach it one day.</summary>
+    public bool HasDefaultLimit =>
+        MaxDeletes is null && MaxDeletePercent is null && !List.Options.OverrideGuard && List.Always != BatchReason.Pipe;
+
     /// <summary>So many rows must lose a member before it counts as a column; null if the values are documents and not rows.</summary>
     public int? MinColumnRows { get; init; } = VanishedColumns.ManyRows;
 

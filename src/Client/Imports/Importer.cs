@@ -15,6 +15,7 @@ internal sealed class Importer : IAsyncDisposable
     private readonly RowComparer _comparer;
     private readonly VanishedColumns _columns;
     private readonly DeletionCheck _deletions;
+    private readonly ExpiredKeys _expired;
     private readonly OtherWriters _others;
     private readonly LoadMark _mark;
 
@@ -25,7 +26,6 @@ internal sealed class Importer : IAsyncDisposable
     private ImportRow? _lastSkipped;
     private Revision _newestSkipped;
     private long? _waitsSince;
-    private long _expired;
     private bool _hasRows;
     private bool _hasChanges;
 
@@ -42,6 +42,7 @@ internal sealed class Importer : IAsyncDisposable
         List = new(keyspace, writing with { WritesEarly = settings.IsLive, BeforeBatches = MarkLoadAsync }, cancellation);
         _comparer = new(stored, List, settings, OnComparedAsync);
         (_columns, _deletions, _mark) = (new(settings), new(settings, Keys), new(keyspace, settings.Prefix));
+        _expired = new(settings.IsLive);
         _others = new(keyspace, stored, this, _deletions, settings with { List = writing }, cancellation);
     }
 
@@ -53,7 +54,11 @@ internal sealed class Importer : IAsyncDisposable
     public InputKeys Keys { get; }
 
     /// <summary>What to do about the mark of a first load that has not finished; null if there is none.</summary>
+    /// <remarks>After <see cref="FinishAsync"/>, it is the mark of an earlier run, and the caller must not report success.</remarks>
     public string? LoadAdvice { get; private set; }
+
+    /// <summary>False if the caller may not read the keys, so that a deletion may have found none.</summary>
+    public bool IsCompared => !_comparer.IsDenied;
 
     /// <summary>True if readers get, or in a dry run would get, all differences at one revision.</summary>
     public bool IsAtomic => _settings.IsDryRun ? List.Reason == BatchReason.None : Tally.Transactions <= 1;
@@ -80,22 +85,25 @@ internal sealed class Importer : IAsyncDisposable
             _repeated.TryAdd(row.Key.Span, true, out _);
         }
 
-        _expired += row is { IsPut: false, Expires: not null } ? 1 : 0;
         return row.Mutation.Kind == MutationKind.DeletePrefix ? DeletePrefixAsync(row) : _comparer.AddAsync(row);
     }
 
     /// <summary>The rows of a first load are complete when the changes of a watch begin, which may never end.</summary>
-    public async Task BeginChangesAsync()
+    /// <returns>The <see cref="LoadAdvice"/>, once, if the mark of an earlier run stays.</returns>
+    public async Task<string?> BeginChangesAsync()
     {
         if (!_hasChanges)
         {
             _hasChanges = true;
-            if (LoadAdvice is not null)
+            if (_settings.IsLive && (_mark.IsMarked || _repeated is not null || _settings.IsResumed))
             {
                 await FlushAsync().ConfigureAwait(false);
                 await EndLoadAsync().ConfigureAwait(false);
+                return LoadAdvice;
             }
         }
+
+        return null;
     }
 
     /// <summary>Waits for the next row of a live input. If that takes long, it writes the rows that have arrived.</summary>
@@ -130,10 +138,14 @@ internal sealed class Importer : IAsyncDisposable
     {
         await _comparer.FlushAsync().ConfigureAwait(false);
         var refusal = _columns.FindRefusal();
+
+        // Batches also send a deletion that a later row takes back.
+        var sendsDeletions = List.Deletions > 0;
+        List.Deletions = _expired.Stored;
         if (_settings.IsReplacement)
         {
             var (stored, missing, keys) = await Keys.FindMissingAsync(_cancellation).ConfigureAwait(false);
-            refusal = _deletions.Add(missing + List.Deletions, stored, Keys.Count - _expired) ?? refusal;
+            refusal = _deletions.Add(missing + List.Deletions, stored, Keys.Count - _expired.Count) ?? refusal;
 
             // A dry run also lists the deletions that are refused.
             await foreach (var key in (refusal is null || _settings.IsDryRun ? keys : AsyncEnumerable.Empty<Key>()).ConfigureAwait(false))
@@ -152,7 +164,7 @@ internal sealed class Importer : IAsyncDisposable
         }
 
         List.IfTooLarge = _comparer.IsFirstLoad ? BatchReason.FirstLoad
-            : List.Deletions == 0 ? BatchReason.NoDeletes
+            : List.Deletions == 0 && !sendsDeletions ? BatchReason.NoDeletes
             : _settings.List.IfTooLarge;
         await List.ChooseAsync().ConfigureAwait(false);
         if (_settings.IsDryRun)
@@ -233,11 +245,13 @@ internal sealed class Importer : IAsyncDisposable
 
     private async Task OnComparedAsync(ImportBatch batch)
     {
+        var deletedBefore = _expired.Stored;
         batch.Rows.ForEach(_columns.Add);
+        batch.Rows.ForEach(row => _expired.Add(row, _comparer.Start?.Revision));
         _added += batch.Rows.Count(row => row.Outcome == RowOutcome.Added);
         if (_settings.IsLive)
         {
-            await CheckLiveAsync(batch).ConfigureAwait(false);
+            await CheckLiveAsync(_expired.Stored > deletedBefore ? _expired.Stored : 0).ConfigureAwait(false);
         }
 
         List.Batches?.Forget(batch.After);
@@ -260,10 +274,9 @@ internal sealed class Importer : IAsyncDisposable
     }
 
     /// <summary>A live input is checked before each of its batches, with the sums of all that it has had.</summary>
-    private async Task CheckLiveAsync(ImportBatch batch)
+    /// <param name="deleted">0 if the batch has not raised the sum.</param>
+    private async Task CheckLiveAsync(long deleted)
     {
-        var expired = batch.Rows.Count(row => row is { Outcome: RowOutcome.Deleted, IsOrdered: false });
-        var deleted = expired == 0 ? 0 : List.Deletions + expired;
         try
         {
             if ((_columns.FindRefusal() ?? await FindExcessOfExpiredAsync(deleted).ConfigureAwait(false)) is { } refusal)
@@ -283,14 +296,18 @@ internal sealed class Importer : IAsyncDisposable
     /// <summary>Applies the limits of a replacement to the deletions of any other import, which are its expired rows.</summary>
     private async Task<QuicksilverException?> FindExcessOfExpiredAsync(long deleted)
     {
-        // Without the right to read, the keys cannot be counted, and an expired row need not be a deletion.
-        var hasOwnLimit = _settings is not { MaxDeletes: null, MaxDeletePercent: null };
-        if (deleted == 0 || (!hasOwnLimit && (deleted <= DefaultDeleteLimit.FewKeys || _comparer.Start is null)))
+        var needsShare = _settings.HasDefaultLimit ? deleted > DefaultDeleteLimit.FewKeys : deleted > 0 && _settings.MaxDeletePercent < 100;
+        if (!needsShare && !(deleted > _settings.MaxDeletes))
         {
             return null;
         }
 
-        var before = _keysBefore ??= _comparer.Start is null ? 0 : Tally[RowOutcome.Deleted] - Tally[RowOutcome.Added]
+        if (_comparer.Start is null)
+        {
+            return _deletions.RefuseUncounted(deleted);
+        }
+
+        var before = _keysBefore ??= Tally[RowOutcome.Deleted] - Tally[RowOutcome.Added]
             + await new StoredRows(_keyspace, _cancellation).ListAsync(_settings.Prefix, _cancellation)
                 .AggregateAsync(0L, (keys, page) => keys + page.Count, _cancellation).ConfigureAwait(false);
         return new DeletionCheck(_settings, Keys).Add(deleted, before, before - deleted + _added);
@@ -353,6 +370,8 @@ internal sealed class Importer : IAsyncDisposable
         {
             LoadAdvice = await _mark.EndIfRepeatedAsync(key => keys.TryGet(key.Span, out _), _cancellation).ConfigureAwait(false);
         }
+
+        _repeated = LoadAdvice is null ? null : _repeated;
     }
 
     /// <summary>The hub refuses the real run in the same way.</summary>

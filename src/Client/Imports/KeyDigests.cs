@@ -61,6 +61,16 @@ internal sealed class KeyDigests<T>
         return true;
     }
 
+    /// <summary>As <see cref="TryAdd"/>, but replaces an earlier value.</summary>
+    public void Set(ReadOnlySpan<byte> key, T value)
+    {
+        if (!TryAdd(key, value, out _))
+        {
+            var (table, wanted) = Digest(key);
+            Find(_tables[table], wanted).Value = value;
+        }
+    }
+
     private (int Table, Slot Wanted) Digest(ReadOnlySpan<byte> key)
     {
         var hash = XxHash128.HashToUInt128(key, _seed);

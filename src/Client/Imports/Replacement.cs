@@ -46,6 +46,11 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
             KeyspaceStaging.Imply(written, seen.Position with { Revision = importer.Revision }, _prefix);
         }
 
+        if (importer.LoadAdvice is { } advice)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"The keys were written. {advice}", WriteOutcome.Committed);
+        }
+
         var changed = tally[RowOutcome.Changed] + tally[RowOutcome.Uncompared];
         return new(tally[RowOutcome.Added], changed, tally[RowOutcome.Deleted], tally[RowOutcome.Unchanged])
         {

@@ -23,6 +23,9 @@ internal sealed class RowComparer(StoredRows stored, ListWriter list, ImportSett
     /// <summary>True if the prefix had no key at the start.</summary>
     public bool IsFirstLoad { get; private set; }
 
+    /// <summary>True if the caller may not read some rows, so that their outcome is a guess.</summary>
+    public bool IsDenied => _isDenied;
+
     /// <summary>The first line that was added and not passed on; null if there is none.</summary>
     public long? FirstOpen => (_inFlight.TryPeek(out var oldest) ? oldest.Batch : _batch).FirstLine;
 

@@ -12,6 +12,9 @@ internal sealed class VanishedColumns(ImportSettings settings)
     /// <summary>Fewer objects may be documents, whose members come and go.</summary>
     public const int ManyRows = 10;
 
+    /// <summary>A single plain value may be a key that somebody has put by hand.</summary>
+    private const int MinPlainRows = 2;
+
     private const int SampleRows = 1_000, MaxNames = 10_000, MaxShown = 5;
 
     /// <summary>Stands for the column of a value that is no JSON object. Users call it <c>value</c>.</summary>
@@ -79,16 +82,19 @@ internal sealed class VanishedColumns(ImportSettings settings)
 
         var shown = string.Join(", ", names.Take(MaxShown).Select(name => $"'{Names.Shown(name)}'"));
         var more = names.Count > MaxShown ? $" and {names.Count - MaxShown} more" : "";
+        var (input, later) = settings.IsLive
+            ? ("So far, the pipe", "If later rows have it, import from a file, which is judged as a whole. ")
+            : ($"The {settings.InputName}", "");
         return new(
             QuicksilverErrorCode.GuardRefused,
-            $"The {settings.InputName} lacks the {(names.Count > 1 ? "columns" : "column")} {shown}{more}, which the stored rows have and "
-            + "applications may read. Nothing was changed. If a column was renamed, give it its old name. "
+            $"{input} lacks the {(names.Count > 1 ? "columns" : "column")} {shown}{more}, which the stored rows have and "
+            + $"applications may read. Nothing was changed. If a column was renamed, give it its old name. {later}"
             + $"If no reader needs it, repeat it with {settings.DropOption(names.Take(MaxShown))}",
             WriteOutcome.NotCommitted);
     }
 
     private List<string> Find() =>
-        [.. _rowsWith.Where(one => (one.Key is Plain || one.Value >= settings.MinColumnRows) && one.Value * 2 > _rows)
+        [.. _rowsWith.Where(one => one.Value >= (one.Key is Plain ? MinPlainRows : settings.MinColumnRows) && one.Value * 2 > _rows)
             .Select(one => one.Key).Where(name => !settings.DropColumns.Contains(name is Plain ? "value" : name))];
 
     private void Note(string name, int rows)

@@ -9,11 +9,9 @@ namespace Quicksilver.Client;
 internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, LoadKind kind = LoadKind.Import)
 {
     /// <summary>What the user does if the load stops now; null unless this load has marked its prefix.</summary>
-    public string? Advice => IsMarked ? Remedy : null;
+    public string? Advice => IsMarked ? $"Tables, settings and flags of these keys wait until you repeat the load, or {Accept}" : null;
 
-    private string Remedy =>
-        $"Tables, settings and flags of these keys wait until you repeat the load, or run 'qs keyspace accept-load {keyspace.Name}'"
-            + (prefix.IsEmpty ? "." : " with its --prefix.");
+    private string Accept => $"run 'qs keyspace accept-load {keyspace.Name}'{(prefix.IsEmpty ? "" : " with its --prefix")}.";
 
     public bool IsMarked { get; private set; }
 
@@ -68,8 +66,14 @@ internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, 
     /// <summary>Ends the mark of an earlier run if the input has all stored keys, and so repeats it. Otherwise returns advice.</summary>
     public async Task<string?> EndIfRepeatedAsync(Func<Key, bool> isInInput, CancellationToken cancellation)
     {
+        const string Waiting = "An earlier load of this prefix is unfinished, so its tables, settings and flags still wait.";
         try
         {
+            if (!await ExistsAsync(cancellation).ConfigureAwait(false))
+            {
+                return null;
+            }
+
             if (await new StoredRows(keyspace, cancellation).ListAsync(prefix, cancellation)
                 .AllAsync(page => page.All(isInInput), cancellation).ConfigureAwait(false))
             {
@@ -79,10 +83,14 @@ internal sealed class LoadMark(IKeyspace keyspace, ReadOnlyMemory<byte> prefix, 
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            // The keys are written, so the run has not failed.
+            var cause = e is QuicksilverException failure ? $"{failure.Code}" : "interrupted";
+            return $"{Waiting} This run could not confirm its end ({cause}). Run it again, or {Accept}";
         }
 
-        return $"An earlier load of this prefix is still unfinished. {Remedy}";
+        var remedy = kind == LoadKind.Import
+            ? "To delete them, import a file with --delete-missing (.NET: without KeepMissing)."
+            : "Delete them and apply again.";
+        return $"{Waiting} The prefix has keys that this input lacks. {remedy} To keep them, {Accept}";
     }
 
     /// <summary>For each complete load: it may repeat one that has stopped. Throws only if this load has set the mark.</summary>

@@ -27,7 +27,8 @@ internal sealed class ListWriter(IKeyspace keyspace, ListSettings settings, Canc
     /// <summary>The changes that were added.</summary>
     public long Count { get; private set; }
 
-    public long Deletions { get; private set; }
+    /// <summary>The deletions that the guard's sum counts. A caller that knows the stored keys may correct the number.</summary>
+    public long Deletions { get; set; }
 
     /// <summary>Changes that were not sent, because a later one has their key.</summary>
     public long Superseded { get; private set; }

@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Cli.Tests.Live;
 
@@ -10,6 +11,7 @@ namespace Quicksilver.Cli.Tests.Live;
 public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
 {
     private const string Replace = "import KS ~/rows.csv --delete-missing";
+    private const string Expired = ",\"expires\":\"2020-01-01T00:00:00Z\"";
 
     /// <summary>The stored list has the keys 1 to 40, at the price 1299.00. Each file also changes a price, and adds keys.</summary>
     private static readonly Dictionary<string, (string File, string Guard, int Code, string Cause, string Remedy)> s_refusals = new()
@@ -160,12 +162,13 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Theory]
-    [InlineData("key,price\na,1\n")]
-    [InlineData("key\na\n")]
-    [InlineData("""[{"key":"a","price":1}]""")]
+    [InlineData("key,price\na,1\nb,1\n")]
+    [InlineData("key\na\nb\n")]
+    [InlineData("""[{"key":"a","price":1},{"key":"b","price":1}]""")]
     public async Task Plain_values_are_a_column_that_can_vanish(string file)
     {
         await QsAsync("put KS a 1");
+        await QsAsync("put KS b 1");
         Write("rows", file);
         const string Import = "import KS ~/rows --key-column key";
         Assert.Contains("lacks the column 'value'", (await QsAsync(Import, ExitCodes.Guarded)).Errors, StringComparison.Ordinal);
@@ -173,8 +176,17 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
 
         // A table that has the column may empty its cells.
         await QsAsync("put KS a 1");
-        Write("rows", "key,value\na,\n");
+        await QsAsync("put KS b 1");
+        Write("rows", "key,value\na,\nb,\n");
         await QsAsync(Import);
+    }
+
+    [Fact]
+    public async Task One_plain_value_is_no_column()
+    {
+        await QsAsync("put KS a manual");
+        Write("rows.csv", "key,why\na,spam\nb,spam\n");
+        await QsAsync("import KS ~/rows.csv");
     }
 
     [Fact]
@@ -183,12 +195,13 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         await QsAsync("""put KS old {"price":"1"}""");
         var run = await PipeAsync($"key,cost\n{Lines(1, 30_000, "1")}old,1\n", "--format csv");
         Assert.Equal(ExitCodes.Guarded, run.Code);
+        Assert.Contains("So far, the pipe lacks the column 'price'", run.Errors, StringComparison.Ordinal);
         Assert.Contains("Nothing more was changed", run.Errors, StringComparison.Ordinal);
         Assert.Contains("price", (await QsAsync("get KS old")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Expired_records_have_the_limits_of_missing_keys_also_in_a_pipe()
+    public async Task Expired_records_have_the_limits_of_missing_keys_and_a_pipe_has_all_but_the_default()
     {
         Write("rows.csv", "key,end\n" + Lines(1, 40, ""));
         await QsAsync("import KS ~/rows.csv --expires-column end");
@@ -196,10 +209,11 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         Write("rows.csv", expired);
         var refusal = await QsAsync("import KS ~/rows.csv --expires-column end", ExitCodes.Guarded);
         Assert.Contains("has expired records for 30 of 40 keys", refusal.Errors, StringComparison.Ordinal);
-        Assert.Equal(ExitCodes.Guarded, (await PipeAsync(expired, "--expires-column end")).Code);
+        Assert.Equal(ExitCodes.Guarded, (await PipeAsync(expired, "--expires-column end --max-delete 50%")).Code);
+        Assert.Equal(ExitCodes.Ok, (await PipeAsync(expired, "--expires-column end --dry-run")).Code);
 
         await QsAsync("guard set KS --deletes 20 --yes");
-        var run = await PipeAsync(expired, "--expires-column end --batch 5 --max-delete 100%");
+        var run = await PipeAsync(expired, "--expires-column end --batch 5");
         Assert.Contains("The guard 'deletes'", run.Errors, StringComparison.Ordinal);
         Assert.InRange((await KeysAsync()).Split(' ').Length, 20, 40);
         await QsAsync("import KS ~/rows.csv --expires-column end --max-delete 100% --override-guard");
@@ -232,8 +246,13 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         await mark.BeginAsync(Stop);
 
         Write("rows", "A=1\n");
-        var other = await QsAsync($"{command}{(verb == "apply" ? " --owner two" : "")}");
-        Assert.Contains("qs keyspace accept-load", other.Errors, StringComparison.Ordinal);
+        for (var run = 0; run < 2; run++)
+        {
+            var other = await QsAsync($"{command} --json{(verb == "apply" ? " --owner two" : "")}", ExitCodes.Error);
+            Assert.Matches("The keys were written.*still wait.*qs keyspace accept-load", other.Errors);
+            Assert.Contains("\"readersWait\":true", other.Output, StringComparison.Ordinal);
+        }
+
         Assert.True(await mark.ExistsAsync(Stop));
 
         await QsAsync("delete KS A");
@@ -252,6 +271,83 @@ public sealed class WholeImportTests(LiveNode node) : KeyspaceStory(node)
         await PipeAsync(rows + "cut,1\n", "--format csv --from 22");
         Assert.False(await mark.ExistsAsync(Stop));
     }
+
+    [Fact]
+    public async Task A_replacement_that_keeps_missing_keys_fails_if_readers_still_wait()
+    {
+        await QsAsync("put KS left 1");
+        var keys = Node.Client.Keyspace(Name);
+        await new LoadMark(keys, default).BeginAsync(Stop);
+        Mutation[] rows = [Mutation.Put("a", "1"u8.ToArray())];
+        var failure = await Assert.ThrowsAsync<QuicksilverException>(
+            async () => await keys.ReplaceAsync(rows, new() { KeepMissing = true }, Stop));
+        Assert.Equal((WriteOutcome.Committed, "a=1 left=1"), (failure.Outcome, await KeysAsync()));
+        await keys.ReplaceAsync(rows, new(), Stop);
+        await QsAsync("export KS");
+    }
+
+    [Theory]
+    [InlineData("a", ExitCodes.Ok)]
+    [InlineData("left", ExitCodes.Error)]
+    public async Task A_restarted_mirror_with_all_stored_keys_ends_the_mark_when_its_changes_begin(string stored, int code)
+    {
+        await QsAsync($"put KS {stored} 1");
+        var mark = new LoadMark(Node.Client.Keyspace(Name), default);
+        await mark.BeginAsync(Stop);
+        const string Start = """
+            {"key":"a","value":"1"}
+            {"event":"put","key":"seen","value":"1","revision":5}
+
+            """;
+        var run = await FeedAsync(Start, "", async () =>
+        {
+            Assert.Equal(code != ExitCodes.Ok, await mark.ExistsAsync(Stop));
+            return "";
+        });
+        Assert.Equal((code, code != ExitCodes.Ok), (run.Code, run.Errors.StartsWith("qs: An earlier load", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(100, ExitCodes.Ok)]
+    [InlineData(1, ExitCodes.Guarded)]
+    public async Task A_feed_counts_the_deletions_of_only_the_keys_that_are_older_than_it(int first, int code)
+    {
+        Write("rows.csv", "key,value\n" + Lines(1, 20, "old"));
+        await QsAsync("import KS ~/rows.csv");
+        var run = await FeedAsync(
+            Records(first, 15, "") + """{"key":"seen","value":"1"}""" + "\n", " --max-delete 5",
+            () => Task.FromResult(Records(first, 15, Expired)));
+        Assert.True(run.Code == code, run.Errors);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(" --delete-missing --yes --max-delete 5")]
+    [InlineData(" --batch 7")]
+    public async Task An_expired_record_is_no_deletion_if_a_later_one_has_its_key(string mode)
+    {
+        Write("rows", Records(1, 30, Expired) + Records(1, 40, ""));
+        await QsAsync("import KS ~/rows");
+        await QsAsync("guard set KS --deletes 20 --yes");
+        await QsAsync($"import KS ~/rows{mode} --dry-run");
+        await QsAsync($"import KS ~/rows{mode}");
+        Assert.Equal(40, (await KeysAsync()).Split(' ').Length);
+    }
+
+    /// <summary>Pipes a text, waits for its key <c>seen</c>, and pipes the rest.</summary>
+    private async Task<QsRun> FeedAsync(string start, string options, Func<Task<string>> rest)
+    {
+        var pipe = new System.IO.Pipelines.Pipe();
+        var run = Node.QsAsync(pipe.Reader.AsStream(), WordsOf($"import KS -{options}"));
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(start), Stop);
+        await Eventually.TrueAsync(async () => run.IsCompleted || (await KeysAsync()).Contains("seen="), "the first rows", Stop);
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(await rest()), Stop);
+        await pipe.Writer.CompleteAsync();
+        return await run;
+    }
+
+    private static string Records(int first, int count, string more) =>
+        string.Concat(Enumerable.Range(first, count).Select(key => $$"""{"key":"{{key}}","value":"1"{{more}}}""" + "\n"));
 
     private async Task<QsRun> PipeAsync(string text, string options)
     {

@@ -28,7 +28,8 @@ internal static class ExpiryCell
         if (time < ImportRecord.FirstExpiry)
         {
             throw new TwoMeaningsException($"{place} has an expiry time so early that it may mean never. "
-                + $"If it does, add --null {Shell.Word(text)}. If the row has expired, give it a later time.");
+                + $"If it does, add --null {Shell.Word(text)}, which makes that text null in all other columns too, or empty the cell. "
+                + "If the row has expired, give it a later time.");
         }
 
         return time - TimeProvider.System.GetUtcNow() <= Limits.MaxTimeToLive ? time : throw new FormatException(

@@ -41,7 +41,8 @@ internal sealed record JsonLayout(string? Path = null, bool IsArray = false, boo
     }
 
     public static TwoMeaningsException Several(string one, string other) => new(
-        $"its rows may be in {Describe(one)} or in {Describe(other)}. Add --rows {Shell.Word(one)} or --rows {Shell.Word(other)}.");
+        $"its rows may be in {Describe(one)} or in {Describe(other)}. "
+        + $"Add --rows {Shell.Word(one)} or --rows {Shell.Word(other)} to say which.");
 
     private static string Describe(string path) => path == "." ? "the object itself" : CsvHeader.List([path]);
 
