@@ -88,7 +88,7 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
     private async Task<ChildProcess> StartReaderAsync(bool isEmbedded)
     {
         string[] data = isEmbedded ? [mixed.Cluster.Sub("shop-0")] : [];
-        var reader = old.Start("application", ["follow", mixed.Cluster.Nodes[replica].Gateway, Keyspace, .. data]);
+        var reader = old.Start("reader", [mixed.Cluster.Nodes[replica].Gateway, Keyspace, .. data]);
         try
         {
             await reader.WaitForOutputAsync($"table: {Keys} old", Stop);

@@ -114,7 +114,7 @@ public sealed class ReleasedBuild : IDisposable
         }
     }
 
-    /// <summary>One of its programs, <c>qs</c> or <c>application</c>, as a process.</summary>
+    /// <summary>One of its programs, <c>qs</c>, <c>application</c> or <c>reader</c>, as a process.</summary>
     public ChildProcess Start(string program, params IEnumerable<string> args) => ChildProcess.Start("", Sub("build", program), args);
 
     /// <summary>What makes a node of a local cluster one of this build: takes the place of the executable that comes next, and has its arguments.</summary>

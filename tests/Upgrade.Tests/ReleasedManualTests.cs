@@ -29,7 +29,7 @@ public sealed partial class ReleasedManualTests
         {
             var results = await Task.WhenAll(RunAsync(released.PathOf("qs"), before, command), RunAsync(todaysQs, today, command));
             succeeded += results[0].Code == 0 ? 1 : 0;
-            if (results[0] != results[1])
+            if (results[0] != (results[1].Code, AddedFields().Replace(results[1].Output, "")))
             {
                 differences.Add($"{command}\nreleased: {results[0]}\ntoday: {results[1]}");
             }
@@ -91,6 +91,10 @@ public sealed partial class ReleasedManualTests
 
     [GeneratedRegex(@" (--gateway|-g)[ =]\S+")]
     private static partial Regex Gateway();
+
+    /// <summary>The result of an import or export has more fields than in the release, after all of the released ones.</summary>
+    [GeneratedRegex("""(?<=^\{"(im|ex)ported":.*)(,"atomic":true)?,"revision":\d+(?=\})""")]
+    private static partial Regex AddedFields();
 
     /// <summary>Times, hashes and random IDs.</summary>
     [GeneratedRegex(@"(\d{4}-\d\d-\d\d[ T])?\d\d:\d\d:\d\d(\.\d+)?|\b[0-9a-f]{16,}\b")]

@@ -24,24 +24,15 @@ is_built() {
     done <"$cache/$1/packages.txt"
 }
 
-add_application() {
-    mkdir application
-    cp "$here/../Application.cs" "$here/ListReader.cs" application/
-    cat >application/Main.cs <<'END'
-using Quicksilver.Upgrade.Tests;
-
-if (args is ["follow", var gateway, var keyspace, .. var data])
-{
-    await ListReader.RunAsync(gateway, keyspace, data.FirstOrDefault());
-    return;
-}
-
-Console.Write(await Application.RunAsync(args[0], args[1], default));
-END
-    cat >application/application.csproj <<'END'
+# add_program NAME SOURCE LIBRARY MAIN
+add_program() {
+    mkdir "$1"
+    cp "$here/$2" "$1/"
+    echo "using Quicksilver.Upgrade.Tests; $4" >"$1/Main.cs"
+    cat >"$1/$1.csproj" <<END
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup><OutputType>Exe</OutputType></PropertyGroup>
-  <ItemGroup><ProjectReference Include="../src/Replica/Quicksilver.Replica.csproj" /></ItemGroup>
+  <ItemGroup><ProjectReference Include="../src/$3/Quicksilver.$3.csproj" /></ItemGroup>
 </Project>
 END
 }
@@ -66,9 +57,11 @@ build() {
     local projects=(src/Cli src/Silo)
     local programs=(Quicksilver.Cli/release/qs Quicksilver.Silo/release/Quicksilver.Orleans.Silo)
     if [ "$1" = "$release" ]; then
-        add_application
-        projects+=(src/FeatureManagement src/TestServer src/Aspire application)
-        programs+=(application/release/application)
+        # A test loads the application into its own process, which has no replica library. So the reader is another program.
+        add_program application ../Application.cs Client 'Console.Write(await Application.RunAsync(args[0], args[1], default));'
+        add_program reader ListReader.cs Replica 'await ListReader.RunAsync(args[0], args[1], args.ElementAtOrDefault(2));'
+        projects+=(src/FeatureManagement src/TestServer src/Aspire application reader)
+        programs+=(application/release/application reader/release/reader)
     fi
 
     shopt -s nullglob
