@@ -14,6 +14,8 @@ public sealed class LargeRowTests
 {
     private const int Bytes = 10 * 1024 * 1024 + 1;
 
+    private static readonly DateTimeOffset Expiry = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     private static readonly JsonWriterOptions Format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     [Fact]
@@ -26,14 +28,14 @@ public sealed class LargeRowTests
         {
             using var json = new Utf8JsonWriter(line, Format);
             json.WriteStartObject();
-            RowJson.WriteToStream(json, "k"u8, new(value, "m"u8.ToArray(), new(7)) { ExpiresAt = DateTimeOffset.UnixEpoch });
+            RowJson.WriteToStream(json, "k"u8, new(value, "m"u8.ToArray(), new(7)) { ExpiresAt = Expiry });
             json.WriteEndObject();
         });
         Assert.InRange(written, 0, Bytes / 10);
 
         ImportRecord? record = null;
         Assert.InRange(Allocated(() => record = ImportRecord.Parse(line.GetBuffer().AsSpan(0, (int)line.Length))), Bytes, 1.1 * Bytes);
-        Assert.Equal(("k", "m", DateTimeOffset.UnixEpoch), (record!.Key.ToString(), Encoding.UTF8.GetString(record.Metadata), record.Expires));
+        Assert.Equal(("k", "m", Expiry), (record!.Key.ToString(), Encoding.UTF8.GetString(record.Metadata), record.Expires));
         Assert.Equal(value, record.Value);
     }
 
