@@ -59,7 +59,7 @@ internal static class OutputFile
 
     private static string TargetOf(string path)
     {
-        // From the whole path: the runtime finds the target of a relative one in the root directory. And it throws where there is no file yet.
+        // The runtime needs the full path, or it looks for a relative target in the root directory. It throws if the file is missing.
         var whole = new FileInfo(Path.GetFullPath(path));
         return whole.LinkTarget is null ? whole.FullName : whole.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
     }

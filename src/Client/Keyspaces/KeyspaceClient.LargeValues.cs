@@ -104,7 +104,8 @@ internal sealed partial class KeyspaceClient
     /// The random bytes of the operation id, which so is known before its time is. A write that is tried again with its operation id, also by another process that
     /// has the value from a stream, then uploads the same parts and commits the same bytes.
     /// </summary>
-    internal static ValueId NewValueId(WriteOptions? options) => options?.OperationId is { } known ? new(known.RandomHigh, known.RandomLow) : ValueId.New();
+    internal static ValueId NewValueId(WriteOptions? options) =>
+        options?.OperationId is { } known ? new(known.RandomHigh, known.RandomLow) : ValueId.New();
 
     /// <summary>Sends a value, unless the key has the same one and writes that change nothing are to be skipped.</summary>
     private async ValueTask<ValueReference> FindOrUploadAsync(Key key, ValueId id, IPartSource source, WriteOptions? options, CancellationToken cancellation) =>
