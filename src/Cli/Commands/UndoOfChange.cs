@@ -32,6 +32,14 @@ internal static class UndoOfChange
             .RunAsync(change, [scope.Start], UndoPlanner.MaxPlannedKeys);
         var steps = whole.Steps.Where(step => scope.Has(step.Key)).ToLookup(step => contested.ContainsKey(step.Key));
         var plan = whole with { Steps = [.. steps[false]], Lost = [.. whole.Lost.Where(scope.Has)] };
+        if (!seesPushes && plan.Steps.Count > 0)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.AccessDenied,
+                $"Your rights do not show the kill switches of '{staged?.Name}', so the undo could revert one. Nothing was changed. "
+                + $"Use credentials that also have --read {RolloutNames.Keyspace}, or check the keys in the audit of the dashboard.");
+        }
+
         if (staged is not null && await new UnservedValues(run.Client, staged, run.Cancellation).FindAsync(plan) is [var key, ..])
         {
             throw new QuicksilverException(
@@ -45,16 +53,6 @@ internal static class UndoOfChange
         var by = first.Principal is { } writer ? $" by {Author.Shown(writer)}" : "";
         await run.Errors.WriteLineAsync(
             $"qs: The change has {Count(change.Entries.Sum(entry => entry.ChangeCount), "write")}{by}, at {revisions}.");
-        if (change.MayBeCut)
-        {
-            run.Warn("the change log starts shortly before this change, so its first batches may be missing.");
-        }
-
-        if (!seesPushes)
-        {
-            run.Warn("your rights do not show kill switches. Check that none of the keys must stay as it is.");
-        }
-
         WarnOfContested(run, [.. steps[true].Select(step => step.Key)]);
         return plan;
     }

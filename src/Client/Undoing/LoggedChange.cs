@@ -1,16 +1,16 @@
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>One change in the audit of a keyspace: a transaction, or all batches that share an ID.</summary>
 /// <param name="Entries">The newest first, with all their keys.</param>
-/// <param name="MayBeCut">True if the change log may have lost its first batches.</param>
-internal sealed record LoggedChange(List<AuditEntry> Entries, bool MayBeCut)
+internal sealed record LoggedChange(List<AuditEntry> Entries)
 {
-    /// <summary>No batch says that it is the first. If the change log starts this shortly before a batch, the user is warned.</summary>
+    /// <summary>No batch says that it is the first. If the log starts this shortly before a batch, earlier ones may be lost.</summary>
     private static readonly TimeSpan s_nearLogStart = TimeSpan.FromMinutes(10);
 
-    /// <summary>Throws <see cref="QuicksilverException"/> if the revision is not a retained write, or has too many keys.</summary>
+    /// <summary>Throws <see cref="QuicksilverException"/> if the change may not be retained as a whole, or has too many keys.</summary>
     /// <param name="revision">Any revision of the change.</param>
     public static async Task<LoggedChange> ReadAsync(
         ICatalog catalog, KeyspaceHistory history, Revision revision, int maxKeys, CancellationToken cancellation)
@@ -20,7 +20,7 @@ internal sealed record LoggedChange(List<AuditEntry> Entries, bool MayBeCut)
         var named = page.Entries.FirstOrDefault(entry => entry.Revision == revision) ?? throw NotRetained(history.Name, revision);
         if (named.Batch is null)
         {
-            return new([await AuditKeys.CompleteAsync(catalog, filter, named, cancellation).ConfigureAwait(false)], MayBeCut: false);
+            return new([await AuditKeys.CompleteAsync(catalog, filter, named, cancellation).ConfigureAwait(false)]);
         }
 
         // Batches can be any time apart, so the search covers the whole log of the keyspace.
@@ -56,19 +56,32 @@ internal sealed record LoggedChange(List<AuditEntry> Entries, bool MayBeCut)
         while (page.Next is not null);
 
         var first = entries.LastOrDefault() ?? throw NotRetained(history.Name, revision);
-        return new(entries, page.RetainedFrom is not null && await IsNearLogStartAsync(history, first, cancellation).ConfigureAwait(false));
+        if (page.RetainedFrom is not null && await IsNearLogStartAsync(history, first, cancellation).ConfigureAwait(false))
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.TooOld,
+                $"The change of revision {revision} was written in batches, and the change log may have lost the first of them, so an "
+                + "undo could leave a mixture of both lists. Nothing was changed. Import the earlier list again.",
+                WriteOutcome.NotCommitted);
+        }
+
+        return new(entries);
     }
 
     private static async Task<bool> IsNearLogStartAsync(KeyspaceHistory history, AuditEntry first, CancellationToken cancellation)
     {
+        // The request names a key of the change, because the caller may not have the right to the whole keyspace.
+        var request = new HistoryRequest(default, new(first.Changes[0].Key.Memory), HistoryFlags.Prefix, null, Revision.None, 0)
+        {
+            Time = new((first.CommittedAt - s_nearLogStart).ToUnixTimeMilliseconds()),
+        };
         try
         {
-            await history.FindRevisionAsync(first.CommittedAt - s_nearLogStart, cancellation).ConfigureAwait(false);
-            return false;
+            return (await history.AskAsync(request, null, cancellation).ConfigureAwait(false)).End == HistoryEnd.Log;
         }
-        catch (QuicksilverException e) when (
-            e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.AccessDenied)
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.InvalidRequest)
         {
+            // The hub's time was wrong since then, so the age of the log is not known.
             return true;
         }
     }

@@ -97,7 +97,7 @@ internal sealed class UndoRoutes(
 
     private static object Describe(KeyspaceSummary keyspace, LoggedChange change, ChangeUndo undo, string digest, bool isInBatches) => new
     {
-        keyspace.Name, keyspace.IsStaged, By = change.Entries[0].Principal, Digest = digest, change.MayBeCut, IsInBatches = isInBatches,
+        keyspace.Name, keyspace.IsStaged, By = change.Entries[0].Principal, Digest = digest, IsInBatches = isInBatches,
         undo.Warnings, undo.SeesPushes, IsHeld = KeyspaceSummaries.StateOf(keyspace)?.Phase == RolloutPhase.Held,
         HasAllKeys = UndoRights.EditablePrefixes(keyspace).Exists(prefix => prefix.IsEmpty),
         Change = Describe(change.Entries),

@@ -185,6 +185,24 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
     }
 
     [Fact]
+    public async Task A_staged_change_is_undone_only_by_a_caller_who_sees_kill_switches()
+    {
+        await AdminAsync("keyspace create undone");
+        await AdminAsync("rollout set undone --ring - --bake 1h --timed --quiet 0");
+        await AddAsync("blind", "--read undone --write undone");
+        await AddAsync("seeing", "--read undone --write undone --read quicksilver.rollouts");
+        await File.WriteAllLinesAsync(secured.PathOf("two.jsonl"), ["""{"key":"a","value":"1"}""", """{"key":"b","value":"1"}"""], Stop);
+        await AdminAsync($"import undone.next {secured.PathOf("two.jsonl")}");
+        var revision = (await AdminAsync("audit undone.next")).Trim().Split('\n')[^1].Split('\t')[1];
+
+        var refused = await AsAsync("blind", $"undo undone.next --change {revision} --yes");
+        Assert.Contains("also have --read quicksilver.rollouts", refused.Errors, StringComparison.Ordinal);
+        Assert.Equal("a\nb\n", await AdminAsync("scan undone.next --keys-only"));
+        OutputOf(await AsAsync("seeing", $"undo undone.next --change {revision} --yes"));
+        Assert.Equal("", await AdminAsync("scan undone.next --keys-only"));
+    }
+
+    [Fact]
     public async Task A_merged_call_commits_no_more_writes_than_the_limit()
     {
         await AdminAsync("keyspace create limited");

@@ -103,6 +103,21 @@ public sealed class OldValueTests(AgedCluster aged)
     }
 
     [Fact]
+    public async Task Batches_at_the_start_of_the_log_are_not_undone_because_the_first_may_be_lost()
+    {
+        await using var client = Cluster.Connect("eu");
+        await client.Catalog.CreateAsync("batches", cancellation: Stop);
+        var keyspace = client.Keyspace("batches");
+        var batch = await keyspace.PutAsync("a", "new", new() { Batch = BatchId.New() }, Stop);
+        var single = await keyspace.PutAsync("b", "new", cancellation: Stop);
+
+        var refused = await Cluster.QsAsync("eu", "undo", "batches", "--change", $"{batch.Revision}", "--yes");
+        Assert.Contains("the change log may have lost the first of them", refused.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await Cluster.QsAsync("eu", "undo", "batches", "--change", $"{single.Revision}", "--yes")).ExitCode);
+        Assert.Equal("a\n", (await Cluster.QsAsync("eu", "scan", "batches", "--keys-only", "--linearizable")).Output);
+    }
+
+    [Fact]
     public async Task The_audit_says_where_the_log_begins()
     {
         await using var client = Cluster.Connect("hub-1");

@@ -83,7 +83,6 @@ function Extent({ of }: { of: Preview }) {
                 <b>{many(writes, 'write')}</b> by <Author of={of.by} /> at {moment(from)},{' '}
                 {first === last ? `revision ${count(first)}` : `revisions ${count(first)} to ${count(last)}`}.
             </p>
-            {of.mayBeCut && <p class="late">The change log begins shortly before this change, so its first writes may be missing.</p>}
             {!of.hasAllKeys && <p class="late">Only the keys that you may edit are listed and undone.</p>}
             {!of.seesPushes && <p class="late">Your rights do not show kill switches. Check that no key below must stay as it is.</p>}
             {of.isHeld && <p class="late">The keyspace is held, so readers get nothing until the hold ends.</p>}

@@ -30,9 +30,6 @@ export interface Preview {
     by: string | null;
     digest: string;
 
-    /** Whether the change log may have lost the first batches. */
-    mayBeCut: boolean;
-
     /** False if the user may edit only some prefixes. */
     hasAllKeys: boolean;
     change: { first: number; last: number; from: string; writes: number };
