@@ -114,7 +114,7 @@ public sealed class OldValueTests(AgedCluster aged)
         var refused = await Cluster.QsAsync("eu", "undo", "batches", "--change", $"{batch.Revision}", "--yes");
         Assert.Contains("the change log may have lost the first of them", refused.Errors, StringComparison.Ordinal);
         Assert.Equal(0, (await Cluster.QsAsync("eu", "undo", "batches", "--change", $"{single.Revision}", "--yes")).ExitCode);
-        Assert.Equal("a\n", (await Cluster.QsAsync("eu", "scan", "batches", "--keys-only", "--linearizable")).Output);
+        Assert.Equal("a\n", (await Cluster.QsAsync("eu", "scan", "batches", "--keys-only", "--consistency", "linearizable")).Output);
     }
 
     [Fact]
