@@ -11,6 +11,7 @@ internal sealed class ListJobs(string directory, int keys, CancellationToken sto
     private const string Region = "eu-0";
     private const string Full = "full";
     private const string Tenth = "tenth";
+    private const int Nights = 5;
 
     private readonly List<(string Name, bool IsEarlier, double Value)> _figures = [];
 
@@ -85,7 +86,11 @@ internal sealed class ListJobs(string directory, int keys, CancellationToken sto
 
         (await probes.DuringAsync(() => ImportAsync(Full, $"{Full}-2"), Full, keys))
             .ForEach(one => Add($"during it: {one.Name}, ms", one.Value));
-        await TimeJobAsync("nightly import with 1 % of changes, s", () => ImportAsync(Full, "nightly"));
+        for (var night = 0; night < Nights; night++)
+        {
+            await TimeJobAsync("nightly import with 1 % of changes, s", () => ImportAsync(Full, night % 2 == 0 ? "nightly" : $"{Full}-2"));
+        }
+
         (await probes.DuringAsync(() => Task.Delay(3_000, stop), Full, keys)).ForEach(one => Add($"idle: {one.Name}, ms", one.Value));
 
         Task ImportAsync(string keyspace, string file) => cluster.QsAsync(["import", keyspace, PathOf(file), "--delete-missing", "--yes"]);
