@@ -24,6 +24,11 @@ internal sealed partial class MemoryPlan
     /// <summary>With less, large values and many callers at once may find no memory.</summary>
     private const long MinHeapBytes = 256L << 20;
 
+    /// <summary>Free native memory takes about one part in so many of <see cref="AvailableBytes"/> at most.</summary>
+    private const int FreeShare = 32;
+
+    private static NativeTrimmer? s_trimmer;
+
     /// <summary>Memory of the container, or of the machine where the container has no limit.</summary>
     public static long AvailableBytes { get; } = ReadAvailable();
 
@@ -61,6 +66,7 @@ internal sealed partial class MemoryPlan
             NativeHeap.ReturnLarge();
         }
 
+        s_trimmer ??= new(AvailableBytes / FreeShare, TimeProvider.System);
         var heap = Setting("GCHeapHardLimit");
         if (heap == 0)
         {

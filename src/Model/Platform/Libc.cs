@@ -58,6 +58,10 @@ internal static class Libc
     [DllImport("libc", EntryPoint = "mallopt")]
     public static extern int SetMallocOption(int option, int value);
 
+    /// <summary>glibc only.</summary>
+    [DllImport("libc", EntryPoint = "malloc_trim")]
+    public static extern int TrimMalloc(nuint keptBytes);
+
     [StructLayout(LayoutKind.Sequential)]
     public struct Polled
     {

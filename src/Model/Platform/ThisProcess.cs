@@ -30,13 +30,18 @@ internal static class ThisProcess
         OperatingSystem.IsLinux() && args.Any(word => word.Contains('\uFFFD')) && !Utf8.IsValid(File.ReadAllBytes("/proc/self/cmdline"));
 
     /// <summary>Makes glibc return native buffers from this size on to the system as soon as they are free. Other allocators do not keep them.</summary>
-    public static void ReturnNativeMemoryFrom(int bytes)
+    public static void ReturnNativeMemoryFrom(int bytes) => CallGlibc(() => Libc.SetMallocOption(MapThreshold, bytes));
+
+    /// <summary>Makes glibc return the free pages of all its arenas to the system.</summary>
+    public static void ReturnFreeNativeMemory() => CallGlibc(() => Libc.TrimMalloc(0));
+
+    private static void CallGlibc(Func<int> call)
     {
         try
         {
             if (OperatingSystem.IsLinux())
             {
-                _ = Libc.SetMallocOption(MapThreshold, bytes);
+                _ = call();
             }
         }
         catch (EntryPointNotFoundException)
