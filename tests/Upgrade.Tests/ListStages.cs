@@ -4,13 +4,15 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// What <see cref="UpgradeStageTests"/> checks of bulk transactions, in the order of an upgrade. The list has one key more than an ordinary
-/// transaction can change, and all its keys have one value, so a mixture shows in a count of the values.
+/// What <see cref="UpgradeStageTests"/> checks of bulk transactions, in the order of an upgrade. All keys of the list have one value, so a
+/// mixture shows in a count of the values.
 /// </summary>
-internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string replica)
+/// <param name="isAtLimit">False for one key more than an ordinary transaction can change, with short values.</param>
+internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string replica, bool isAtLimit)
 {
     private const string Keyspace = "list";
-    private const int Keys = Limits.MaxMutations + 1;
+
+    private int Keys => isAtLimit ? Limits.MaxBulkMutations : Limits.MaxMutations + 1;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -51,7 +53,7 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
 
         await reader.WaitForOutputAsync($"table: {Keys} new", Stop);
         await reader.WaitForOutputAsync("watch: TooOld", Stop);
-        Assert.Equal([$"table: {Keys} old", $"table: {Keys} new"], LinesOf(reader, "table: "));
+        Assert.Equal([$"table: {Keys} {ValueOf("old")}", $"table: {Keys} {ValueOf("new")}"], LinesOf(reader, "table: "));
         Assert.Equal(["watch: Progress", "watch: TooOld"], LinesOf(reader, "watch: "));
 
         var status = await QsAsync(null, 0, "status");
@@ -60,7 +62,7 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
         await embedded.Input.WriteLineAsync("afterwards");
         await embedded.Input.FlushAsync(Stop);
         await embedded.WaitForOutputAsync($"afterwards: {Keys} old", Stop);
-        Assert.Equal([$"table: {Keys} old"], LinesOf(embedded, "table: "));
+        Assert.Equal([$"table: {Keys} {ValueOf("old")}"], LinesOf(embedded, "table: "));
     }
 
     /// <summary>Ends the cluster. The bulk transaction is in a file of changes, which the old job has copied without reading it.</summary>
@@ -80,7 +82,10 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
         await ReadAsync("new");
     }
 
-    private static string KeyOf(int number) => $"k{number:00000}";
+    private static string KeyOf(int number) => $"k{number:000000}";
+
+    private string ValueOf(string version) =>
+        version.PadRight(isAtLimit ? (Limits.MaxBulkBytes / Keys) - KeyOf(0).Length : 0, '.');
 
     private static IEnumerable<string> LinesOf(ChildProcess reader, string start) =>
         reader.Output.Split('\n').Where(line => line.StartsWith(start, StringComparison.Ordinal)).Distinct();
@@ -106,7 +111,7 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
     private async Task<(string Said, int Revisions)> ImportAsync(string value)
     {
         var file = mixed.Cluster.Sub($"{value}.ndjson");
-        var lines = Enumerable.Range(0, Keys).Select(i => $$"""{"key":"{{KeyOf(i)}}","value":"{{value}}"}""");
+        var lines = Enumerable.Range(0, Keys).Select(i => $$"""{"key":"{{KeyOf(i)}}","value":"{{ValueOf(value)}}"}""");
         await File.WriteAllLinesAsync(file, lines, Stop);
         return (await QsAsync(null, 0, "import", Keyspace, file), await ReadAsync(value));
     }
@@ -117,7 +122,7 @@ internal sealed class ListStages(MixedCluster mixed, ReleasedBuild old, string r
         await using var client = mixed.Cluster.Connect(Eventually.Deadline, "hub-0");
         var rows = await client.Keyspace(Keyspace).ScanAsync(new() { PageSize = 5_000, Read = Client.ReadOptions.Linearizable }, Stop)
             .ToListAsync(Stop);
-        Assert.Equal([KeyValuePair.Create(value, Keys)], rows.CountBy(row => row.Entry.Text));
+        Assert.Equal([KeyValuePair.Create(ValueOf(value), Keys)], rows.CountBy(row => row.Entry.Text));
         return rows.DistinctBy(row => row.Entry.Revision).Count();
     }
 

@@ -27,10 +27,13 @@ public sealed class UpgradeStageTests
 
     /// <param name="killed">The release whose hub the last release has taken over without <c>qs hub upgrade</c>; null for a new hub.</param>
     /// <param name="isHubFirst">False for the order of the manual. Otherwise a released replica has upgraded upstreams.</param>
+    /// <param name="isAtLimit">True if the list is as large as a bulk transaction may be.</param>
     [Theory]
-    [InlineData(8, "07-626ad589", false)]
-    [InlineData(9, null, true)]
-    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(int level, string? killed, bool isHubFirst)
+    [InlineData(8, "07-626ad589", false, false)]
+    [InlineData(9, null, true, false)]
+    [InlineData(9, null, true, true, Explicit = true)]
+    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(
+        int level, string? killed, bool isHubFirst, bool isAtLimit)
     {
         using var old = new ReleasedBuild(Releases.Last);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop, killed: killed);
@@ -52,7 +55,7 @@ public sealed class UpgradeStageTests
         await CheckWithLeaderAsync(mixed, old, followers[0], released: leader, upgraded: followers[1]);
         await RecordedHubTests.AwaitBaselineAsync(cluster);
         await ReplaceAsync([leader]);
-        var lists = new ListStages(mixed, old, Replica);
+        var lists = new ListStages(mixed, old, Replica, isAtLimit);
         if (isHubFirst)
         {
             await lists.AnOldReplicaPreventsTheUpgradeAsync();
