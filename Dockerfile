@@ -1,10 +1,10 @@
 # The image with a node, qs and the operator. It has no shell. Docker, Podman and "az acr build" can all build it:
 #   docker build -t quicksilver .
 # To build for x64 on an Arm machine, such as Apple silicon, also name the SDK for Arm, which then runs without emulation:
-#   docker build -t quicksilver --platform linux/amd64 --build-arg SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble-arm64v8 .
+#   docker build -t quicksilver --platform linux/amd64 --build-arg SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute-arm64v8 .
 # This file cannot use the syntax of BuildKit: see docs/internals/design/image.md.
-ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble
-ARG RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute
+ARG RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled
 
 FROM ${RUNTIME_IMAGE} AS runtime
 
@@ -17,7 +17,7 @@ WORKDIR /source
 COPY . .
 # The packages and intermediate files are deleted, because each build would leave them in the builder's cache.
 RUN platform=$(sed -n 's|.*"name": *".NETCoreApp,[^/]*/\([^"]*\)".*|\1|p' /runtime/*/Microsoft.NETCore.App.deps.json) \
-    && bash infra/image/publish.sh /image "${platform:?RUNTIME_IMAGE must be an image of ASP.NET Core 10}" \
+    && bash infra/image/publish.sh /image "${platform:?RUNTIME_IMAGE must be an image of ASP.NET Core 11}" \
     && ln -s usr/share/dotnet /image/dotnet \
     && mkdir /empty \
     && dotnet build-server shutdown \

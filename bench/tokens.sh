@@ -16,7 +16,7 @@ cd "$directory"
 export QUICKSILVER_GATEWAY=127.0.0.1:21120
 qs() { "$artifacts/bin/Quicksilver.Cli/release/qs" "$@" --timeout 60; }
 
-npm install --silent --no-audit --no-fund --ignore-scripts --prefix . oauth2-mock-server@9.3.0
+npm install --silent --no-audit --no-fund --ignore-scripts --prefix . oauth2-mock-server@9.4.0
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout idp.key -out idp.pem 2>/dev/null
 node_modules/.bin/oauth2-mock-server -a 127.0.0.1 -p 21124 -c idp.pem -k idp.key >idp.log 2>&1 &
 for command in "init bench" "node hub-0 --region hub" "application admin"; do

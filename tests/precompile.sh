@@ -19,7 +19,7 @@ ln -f "$bin"/Quicksilver.Silo/release/*.dll "$work/in"
 cat >"$work/compiler.csproj" <<'END'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <Compiler>microsoft.netcore.app.crossgen2.$(NETCoreSdkPortableRuntimeIdentifier)</Compiler>
   </PropertyGroup>
   <ItemGroup>

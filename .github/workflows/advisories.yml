@@ -26,7 +26,7 @@ jobs:
           global-json-file: global.json
       - uses: actions/setup-node@v5.0.0
         with:
-          node-version: 24.16.0
+          node-version: 26.15.1
       # An advisory database that is unreachable fails this step too.
       - name: NuGet
         run: infra/release/check.sh --advisories

@@ -151,7 +151,7 @@ jobs:
           name: release
       - uses: actions/setup-dotnet@v5.0.0
         with:
-          dotnet-version: 10.0.401
+          dotnet-version: 11.0.100
       - uses: NuGet/login@v1.2.0
         id: login
         with:

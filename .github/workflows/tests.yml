@@ -76,9 +76,11 @@ jobs:
       - uses: actions/setup-dotnet@v5.0.0
         with:
           global-json-file: global.json
+          # The oldest SDK, for the quick start.
+          dotnet-version: 11.0.100
       - uses: actions/setup-node@v5.0.0
         with:
-          node-version: 24.16.0
+          node-version: 26.15.1
       - uses: mamba-org/setup-micromamba@v3.2.1
         with:
           micromamba-version: 2.9.0-0

@@ -35,7 +35,7 @@ root.SetAction(async (parsed, stop) =>
     {
         if (!int.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var count) || count < 1)
         {
-            await Console.Error.WriteLineAsync($"--concurrency has '{text}': write numbers with commas, for example 1,64,256.");
+            await Console.Error.WriteLineAsync($"--concurrency has '{text}': write numbers with commas, for example 1,64,256.", stop);
             return 2;
         }
 
@@ -65,13 +65,13 @@ root.SetAction(async (parsed, stop) =>
     };
     if (options.Zipf is not (null or > 0 and < 1))
     {
-        await Console.Error.WriteLineAsync($"--zipf is {options.Zipf}; it must be above 0 and below 1.");
+        await Console.Error.WriteLineAsync($"--zipf is {options.Zipf}; it must be above 0 and below 1.", stop);
         return 2;
     }
 
     if (options.Scenario == ScenarioKind.Propagation && (options.Observers.Count == 0 || callers is not [1]))
     {
-        await Console.Error.WriteLineAsync("propagation needs --observer, and --concurrency 1: it follows one put at a time.");
+        await Console.Error.WriteLineAsync("propagation needs --observer, and --concurrency 1: it follows one put at a time.", stop);
         return 2;
     }
 

@@ -47,7 +47,8 @@ root.SetAction(async (parsed, stop) =>
         var outcome = await MeasureAsync(parsed, stop);
         if (outcome.Errors > 0)
         {
-            await Console.Error.WriteLineAsync($"{outcome.Errors} operations failed: the figures do not count, and no results are written.");
+            await Console.Error.WriteLineAsync($"{outcome.Errors} operations failed: the figures do not count, and no results are written.",
+                CancellationToken.None);
             return 1;
         }
 
@@ -60,7 +61,7 @@ root.SetAction(async (parsed, stop) =>
     }
     catch (UsageException e)
     {
-        await Console.Error.WriteLineAsync(e.Message);
+        await Console.Error.WriteLineAsync(e.Message, CancellationToken.None);
         return 2;
     }
 });

@@ -46,10 +46,12 @@ internal static class WritesBench
                 var (what, operation) = kind == "put" ? ("put", peer.Put()) : ("100 puts", peer.Transaction());
                 var result = await DriveAsync(callers, options.Duration, options.Warmup, operation);
                 results.Add(new(name, peer.Way, what, callers, round, result));
-                await Console.Error.WriteLineAsync($"round {round}, {name}, {what}, {callers} callers: {result.PerSecond:0}/s, p50 {result.Latencies[0].P50 / 1000:0.00} ms, p99 {result.Latencies[0].P99 / 1000:0.00} ms, errors {result.Errors}");
+                await Console.Error.WriteLineAsync($"round {round}, {name}, {what}, {callers} callers: {result.PerSecond:0}/s, p50 {result.Latencies[0].P50 / 1000:0.00} ms, p99 {result.Latencies[0].P99 / 1000:0.00} ms, errors {result.Errors}",
+                    CancellationToken.None);
             }
 
-            await Console.Error.WriteLineAsync($"round {round}, {name}: the largest server has {peer.LargestResidentBytes() >> 20} MiB");
+            await Console.Error.WriteLineAsync($"round {round}, {name}: the largest server has {peer.LargestResidentBytes() >> 20} MiB",
+                CancellationToken.None);
         }
 
         Task<CellResult> DriveAsync(int callers, TimeSpan duration, TimeSpan warmup, Operation operation) => Driver.RunAsync(

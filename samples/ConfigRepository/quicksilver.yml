@@ -31,7 +31,7 @@ jobs:
       - uses: actions/checkout@v5.0.0
       - uses: actions/setup-dotnet@v5.0.0
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Install qs
         run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       # Add --keys-only if not all readers of this log may see the values.
@@ -58,7 +58,7 @@ jobs:
           ref: main
       - uses: actions/setup-dotnet@v5.0.0
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Install qs
         run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       - name: Apply
@@ -80,7 +80,7 @@ jobs:
       - uses: actions/checkout@v5.0.0
       - uses: actions/setup-dotnet@v5.0.0
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Install qs
         run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       - name: Wait for all rings

@@ -137,7 +137,7 @@ public static class KeyspaceJsonExtensions
     }
 
     [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
-    internal static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)DefaultJson.Options.GetTypeInfo(typeof(T));
+    internal static JsonTypeInfo<T> Web<T>() => DefaultJson.Options.GetTypeInfo<T>();
 
     internal static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type) =>
         TypedJson<T>.For(type).TryRead(entry.Value.Span, out var value) is not { } error

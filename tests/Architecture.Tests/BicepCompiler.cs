@@ -46,7 +46,7 @@ public sealed class BicepCompiler : IDisposable
         var project = _directory.Sub("Bicep.csproj");
         File.WriteAllText(project, $"""
             <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+              <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
               <ItemGroup><PackageDownload Include="{Package}" Version="[{version}]" /></ItemGroup>
             </Project>
             """);

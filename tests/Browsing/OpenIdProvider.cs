@@ -14,7 +14,7 @@ public static class OpenIdProvider
         await File.WriteAllTextAsync(pem, certificate.ExportCertificatePem(), stop);
         await File.WriteAllTextAsync(key, certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(), stop);
         var script = Repository.PathOf("tests", "Browsing", "provider.mjs");
-        return await NpmPackage.ServeAsync("oidc-provider", "9.13.3", script, [$"{port}", pem, key, redirect.AbsoluteUri], stop);
+        return await NpmPackage.ServeAsync("oidc-provider", "9.17.0", script, [$"{port}", pem, key, redirect.AbsoluteUri], stop);
     }
 
     /// <summary>Does what a person does at the address that <c>qs login</c> prints, in either flow. Returns the last page.</summary>

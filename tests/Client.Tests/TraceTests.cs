@@ -72,7 +72,8 @@ public sealed class TraceTests
         Assert.Equal((Traces.Call, span.SpanId, span.TraceId), (call.OperationName, call.ParentSpanId, call.TraceId));
         Assert.Equal(1, call.GetTagItem(Traces.CommandsTag));
         Assert.Empty(call.Links);
-        Assert.Equal((call.TraceId, call.SpanId, ActivityTraceFlags.Recorded, true), (_sent[0].Carried.TraceId, _sent[0].Carried.SpanId, _sent[0].Carried.TraceFlags, _sent[0].Carried.IsRemote));
+        Assert.True(call.Recorded);
+        Assert.Equal((call.TraceId, call.SpanId, call.ActivityTraceFlags, true), (_sent[0].Carried.TraceId, _sent[0].Carried.SpanId, _sent[0].Carried.TraceFlags, _sent[0].Carried.IsRemote));
         await AnswerAsync(_sent[0], commit);
         Assert.Same(before, Activity.Current);
         span.Dispose();

@@ -137,7 +137,7 @@ public sealed class ClusterTests(SharedCluster shared)
         await using var output = new SharedOutput();
         var running = QsCommand.RunAsync(["dashboard", "--no-browser", "--json", "--gateway", gateway], new Surroundings(output, TextWriter.Null) { Interrupted = interrupt.Token });
         await Eventually.TrueAsync(() => output.Text.EndsWith('\n') || running.IsCompleted, "an address", Stop);
-        var address = new Uri(System.Text.Json.JsonDocument.Parse(output.Text).RootElement.GetProperty("address").GetString()!);
+        var address = new Uri(System.Text.Json.JsonElement.Parse(output.Text).GetProperty("address").GetString()!);
         using var http = new HttpClient { BaseAddress = address };
         using var entered = await http.PostAsync(new Uri("/signin", UriKind.Relative), new StringContent($$"""{"ticket":"{{address.Fragment[1..]}}"}"""), Stop);
         Assert.Equal(HttpStatusCode.NoContent, entered.StatusCode);

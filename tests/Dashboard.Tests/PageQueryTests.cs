@@ -112,7 +112,7 @@ public sealed class PageQueryTests(SharedCluster shared)
         using var answer = await site.SendAsync(HttpMethod.Post, $"/api/{route}", JsonSerializer.Serialize(body));
         var text = await answer.Content.ReadAsStringAsync(Stop);
         Assert.True(answer.IsSuccessStatusCode, $"{route}: {(int)answer.StatusCode} {text}");
-        return JsonDocument.Parse(text).RootElement;
+        return JsonElement.Parse(text);
     }
 
     private async Task<Site> StartAsync(string keyspace, params (string Key, string Value)[] rows)

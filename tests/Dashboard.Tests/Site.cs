@@ -93,7 +93,7 @@ internal sealed class Site : IAsyncDisposable
         using var answer = await SendAsync(HttpMethod.Get, target);
         var text = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.True(answer.IsSuccessStatusCode, $"{target}: {(int)answer.StatusCode} {text}");
-        return JsonDocument.Parse(text).RootElement;
+        return JsonElement.Parse(text);
     }
 
     /// <summary>What there is at last; nothing is said while nobody has answered the dashboard, for which he has some seconds.</summary>
@@ -105,7 +105,7 @@ internal sealed class Site : IAsyncDisposable
             {
                 using var answer = await SendAsync(HttpMethod.Get, target);
                 text = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-                return answer.IsSuccessStatusCode && isWhole(found = JsonDocument.Parse(text).RootElement);
+                return answer.IsSuccessStatusCode && isWhole(found = JsonElement.Parse(text));
             },
             what, TestContext.Current.CancellationToken, found: () => text);
         return found;
@@ -129,7 +129,7 @@ internal sealed class Site : IAsyncDisposable
         {
             if (line.StartsWith("data: ", StringComparison.Ordinal))
             {
-                events.Add(JsonDocument.Parse(line[6..]).RootElement);
+                events.Add(JsonElement.Parse(line[6..]));
             }
         }
 

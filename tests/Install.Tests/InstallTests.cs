@@ -38,7 +38,7 @@ public sealed partial class InstallTests(Installation installation)
             Assert.True(File.Exists(Path.Combine(installation.Packages, $"{name}.{version}.snupkg")), $"{name} has no symbols");
             using var package = ZipFile.OpenRead(Path.Combine(installation.Packages, $"{name}.{version}.nupkg"));
             Assert.NotNull(package.GetEntry("README.md"));
-            using (var comments = package.GetEntry($"lib/{(library == "Flags" ? "net8.0" : "net10.0")}/{name}.xml")!.Open())
+            using (var comments = package.GetEntry($"lib/{(library == "Flags" ? "net8.0" : "net11.0")}/{name}.xml")!.Open())
             {
                 Assert.NotEmpty(XDocument.Load(comments).Descendants("summary"));
             }

@@ -2,7 +2,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Install.Tests;
 
-/// <summary>Goal: five lines give an application live settings and flags. Method: it is built from the packages, for .NET 8 too, and runs on .NET 10.</summary>
+/// <summary>Goal: five lines give an application live settings and flags. Method: it is built from the packages, for .NET 8 too, and runs on .NET 11.</summary>
 public sealed class LiveConfigurationTests(Installation installation)
 {
     [Fact]
@@ -28,7 +28,7 @@ public sealed class LiveConfigurationTests(Installation installation)
 
         var url = $"http://127.0.0.1:{Ports.Free()}";
         await using var app = ChildProcess.StartFile(
-            "dotnet", [Path.Combine(output, "net10.0", "Live.dll"), $"--urls={url}", $"--ConnectionStrings:quicksilver={installation.Http}"], directory: folder);
+            "dotnet", [Path.Combine(output, "net11.0", "Live.dll"), $"--urls={url}", $"--ConnectionStrings:quicksilver={installation.Http}"], directory: folder);
         await app.WaitForOutputAsync("Application started", stop);
         Assert.Equal("Shop False", await http.GetStringAsync(url, stop));
         await installation.PutAsync("shop/prod/Title", "Sale");

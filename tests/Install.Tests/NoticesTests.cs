@@ -33,7 +33,7 @@ public sealed class NoticesTests(Installation installation)
         using var package = Open("Cli");
         foreach (var name in new[] { Notices, "LICENSE", "qs.deps.json" })
         {
-            package.GetEntry($"tools/net10.0/any/{name}")!.ExtractToFile(Path.Combine(folder, name));
+            package.GetEntry($"tools/net11.0/any/{name}")!.ExtractToFile(Path.Combine(folder, name));
         }
 
         Assert.Equal((0, ""), await CheckAsync(folder));

@@ -63,7 +63,7 @@ public sealed class Release(Installation installation) : IDisposable
         // The installation has restored other packages of the same names and version.
         installation.LinkRestoredPackages("release-restored");
         await installation.DotnetAsync(
-            folder, CancellationToken.None, "build", "-f", "net10.0", "-o", "bin", "--source", packages,
+            folder, CancellationToken.None, "build", "-f", "net11.0", "-o", "bin", "--source", packages,
             $"-p:RestorePackagesPath={installation.Sub("release-restored")}");
         return Path.Combine(folder, "bin", "Live.dll");
     }

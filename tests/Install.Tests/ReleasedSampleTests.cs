@@ -95,7 +95,7 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
         await File.WriteAllTextAsync(file, text, Stop);
         await File.WriteAllTextAsync(
             project.Sub("Directory.Build.props"),
-            "<Project><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>", Stop);
+            "<Project><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>", Stop);
         await project.PublishAsync(
             "-p:ImplicitUsings=enable", "-p:Nullable=enable", "-p:RunAnalyzers=false", $"-p:QuicksilverVersion={Release.Version}");
         return project;

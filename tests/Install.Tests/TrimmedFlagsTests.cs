@@ -35,9 +35,9 @@ public sealed class TrimmedFlagsTests(Installation installation)
 
     [Theory(Explicit = true)]
     [InlineData("PublishTrimmed", "net8.0", false)]
-    [InlineData("PublishTrimmed", "net10.0", true)]
+    [InlineData("PublishTrimmed", "net11.0", true)]
     [InlineData("PublishAot", "net8.0", true)]
-    [InlineData("PublishAot", "net10.0", false)]
+    [InlineData("PublishAot", "net11.0", false)]
     public async Task Published_application_evaluates_every_kind_of_flag_and_follows_changes(string mode, string framework, bool isNewest)
     {
         var stop = TestContext.Current.CancellationToken;

@@ -17,7 +17,7 @@ public sealed class VersionRangeTests(Installation installation)
             .Where(one => !one.Id.StartsWith("Quicksilver", StringComparison.Ordinal) && one.Id is not ("DotNext.Net.Cluster" or "RocksDB"))
             .ToList();
 
-        Assert.Contains(("Microsoft.Orleans.Client", "10.2.2", "net10.0"), asked);
+        Assert.Contains(("Microsoft.Orleans.Client", "10.2.2", "net11.0"), asked);
         Assert.All(asked, one => Assert.Equal(
             (one.Framework == "net8.0" ? Pin.All[one.Id].OldestOnNet8 : null) ?? Pin.All[one.Id].Oldest, one.Version));
     }

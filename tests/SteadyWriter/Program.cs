@@ -73,7 +73,7 @@ if (args[1].Split('=') is ["--fill", var mebibytes])
             }
             catch (QuicksilverException e) when (attempt < 5)
             {
-                await Console.Error.WriteLineAsync(e.Message);
+                await Console.Error.WriteLineAsync(e.Message, CancellationToken.None);
             }
         }
     });

@@ -7,7 +7,7 @@ public static class Azurite
 {
     public const string Account = "quicksilver";
 
-    private const string Package = "azurite@3.37.0";
+    private const string Package = "azurite@3.38.0";
 
     private static readonly string s_directory = Repository.PathOf("artifacts", "azurite");
 

@@ -3,9 +3,9 @@ namespace Quicksilver.Testing;
 /// <summary>Local images that replace the base images of the Dockerfile, so that tests pull nothing. See <c>stand-ins.sh</c>.</summary>
 public static class BaseImageStandIns
 {
-    public const string Sdk = "localhost/stand-in/sdk:10.0";
+    public const string Sdk = "localhost/stand-in/sdk:11.0";
 
-    public const string Runtime = "localhost/stand-in/aspnet:10.0";
+    public const string Runtime = "localhost/stand-in/aspnet:11.0";
 
     /// <summary>Makes <see cref="Sdk"/> and <see cref="Runtime"/> for this machine's processor, unless they are up to date.</summary>
     public static async Task BuildAsync()

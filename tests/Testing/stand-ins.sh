@@ -2,8 +2,8 @@
 # Makes a local stand-in for a base image of the Dockerfile, so that tests pull no image. It keeps a stand-in that is up to date.
 #   stand-ins.sh sdk NAME
 #   stand-ins.sh runtime NAME [amd64|arm64]
-# Paths, users, variables and commands follow the recipes in the repository dotnet/dotnet-docker: sdk/10.0/noble and
-# aspnet/10.0/noble-chiseled. The system libraries are those of Debian 12 instead of Ubuntu, and the SDK is that of this machine.
+# Paths, users, variables and commands follow the recipes in the repository dotnet/dotnet-docker: sdk/11.0/resolute and
+# aspnet/11.0/resolute-chiseled. The system libraries are those of Debian 12 instead of Ubuntu, and the SDK is that of this machine.
 set -euo pipefail
 kind=$1 name=$2 arch=${3:-$(dpkg --print-architecture)}
 self=$(realpath "${BASH_SOURCE[0]}")

@@ -58,7 +58,7 @@ public sealed class PublicApiTests
         var version = typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
             .First(data => data.Key == "ApiCompatVersion").Value!;
         var tool = Path.Combine(
-            ReleasedBuild.PackageRoot, "microsoft.dotnet.apicompat.tool", version, "tools", "net8.0", "any",
+            ReleasedBuild.PackageRoot, "microsoft.dotnet.apicompat.tool", version, "tools", "net10.0", "any",
             "Microsoft.DotNet.ApiCompat.Tool.dll");
 
         // Without references it cannot follow forwarded types, or see what a type inherits from another package.

@@ -58,7 +58,8 @@ internal static class Watches
             if (wanted.Contains(null) || putCount < 1 || parsed.GetValue(keys) < 0 || rate is < 0 or > 1_000)
             {
                 await Console.Error.WriteLineAsync(
-                    "--cells must be like equal-5000x5,prefix-500, --puts at least 1, --keys at least 0, and --unrelated 0 to 1000.");
+                    "--cells must be like equal-5000x5,prefix-500, --puts at least 1, --keys at least 0, and --unrelated 0 to 1000.",
+                    stop);
                 return 2;
             }
 

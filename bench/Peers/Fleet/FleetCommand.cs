@@ -55,7 +55,7 @@ internal static class FleetCommand
             }
             catch (UsageException e)
             {
-                await Console.Error.WriteLineAsync(e.Message);
+                await Console.Error.WriteLineAsync(e.Message, CancellationToken.None);
                 return 2;
             }
         });
@@ -78,7 +78,8 @@ internal static class FleetCommand
         report.Print();
         if (report.HasFailed)
         {
-            await Console.Error.WriteLineAsync("A round failed: its figures do not count, and no results are written.");
+            await Console.Error.WriteLineAsync("A round failed: its figures do not count, and no results are written.",
+                CancellationToken.None);
             return 1;
         }
 

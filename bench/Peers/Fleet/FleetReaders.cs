@@ -124,7 +124,7 @@ internal sealed class FleetReaders(FleetJob job, TimeProvider time)
 
         if (_arrivals[puts].Min(put => put.Readers) is var fewest && fewest < _started)
         {
-            await Console.Error.WriteLineAsync($"A put has reached only {fewest} of {_started} readers.");
+            await Console.Error.WriteLineAsync($"A put has reached only {fewest} of {_started} readers.", CancellationToken.None);
         }
 
         return Array.ConvertAll(_arrivals[puts], put => put.At);

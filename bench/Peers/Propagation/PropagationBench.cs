@@ -74,7 +74,7 @@ internal static class PropagationBench
 
         await Console.Error.WriteLineAsync(
             $"round {result.Round}, {result.Peer}, {result.Phase}: {result.Visible.TotalCount} puts, "
-            + $"visible p50 {Milliseconds(result.Visible, 50)} ms, p99 {Milliseconds(result.Visible, 99)} ms");
+            + $"visible p50 {Milliseconds(result.Visible, 50)} ms, p99 {Milliseconds(result.Visible, 99)} ms", CancellationToken.None);
     }
 
     private static IEnumerable<Ratio> Ratios(List<Result> results) =>

@@ -30,6 +30,7 @@ internal sealed record Usage(TimeSpan Client, IReadOnlyDictionary<int, TimeSpan>
             }
         }
 
-        await Console.Error.WriteLineAsync("The servers are still busy after a minute without calls. Their work slows all peers.");
+        await Console.Error.WriteLineAsync("The servers are still busy after a minute without calls. Their work slows all peers.",
+            CancellationToken.None);
     }
 }

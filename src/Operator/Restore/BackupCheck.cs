@@ -35,7 +35,7 @@ internal static class BackupCheck
                 && end.FindLoss("A running node", history, new(long.Parse(revision, CultureInfo.InvariantCulture))) is { } loss)
             {
                 await errors.WriteLineAsync($"{loss} Stop the writers and run the backup job first. "
-                    + "To drop those writes, including revocations and kill switches, set restore.acceptLoss=true.");
+                    + "To drop those writes, including revocations and kill switches, set restore.acceptLoss=true.", cancellation);
                 return ExitCodes.ConditionFailed;
             }
         }
@@ -46,7 +46,7 @@ internal static class BackupCheck
         }
 
         await errors.WriteLineAsync($"'{place.Name}' is the backup of another cluster, which the running regions would never follow. "
-            + "Correct restore.url, or restore this backup with a new release.");
+            + "Correct restore.url, or restore this backup with a new release.", cancellation);
         return ExitCodes.Error;
     }
 }

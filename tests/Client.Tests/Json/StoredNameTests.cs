@@ -16,7 +16,7 @@ public sealed partial class StoredNameTests
     [
         KeyspaceJsonExtensions.Web<Product>(),
         ProductJson.Default.Product,
-        (JsonTypeInfo<Product>)JsonSerializerOptions.Default.GetTypeInfo(typeof(Product)),
+        JsonSerializerOptions.Default.GetTypeInfo<Product>(),
     ];
 
     [Theory]

@@ -79,7 +79,7 @@ public sealed class ForeignFlagTests(Node node) : IDisposable
     [InlineData("15", "F9.withMissingSegment")]
     public async Task The_cases_of_Unleash_hold_in_the_package_over_OFREP_and_in_qs(string number, string leftOut)
     {
-        var package = await NpmPackage.InstallAsync("@unleash/client-specification", "6.1.0", Stop);
+        var package = await NpmPackage.InstallAsync("@unleash/client-specification", "6.2.1", Stop);
         var file = Directory.GetFiles(Path.Combine(package, "node_modules/@unleash/client-specification/specifications"), $"{number}-*").Single();
         var (specification, keyspace) = (JsonNode.Parse(await File.ReadAllTextAsync(file, Stop))!, $"unleash-{number}");
 

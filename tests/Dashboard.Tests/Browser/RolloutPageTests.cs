@@ -177,7 +177,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         Assert.Equal("idle", (await viewer.GetAsync("/api/rollouts/routes")).GetProperty("phase").GetString());
 
         var logged = site.Log.Where(line => line.StartsWith("""{"by":"operator","what":"rollout """, StringComparison.Ordinal))
-            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Select(line => JsonElement.Parse(line))
             .Select(line => $"{line.GetProperty("what")} {line.GetProperty("outcome")}");
         Assert.Equal(
             ["rollout next Committed", "rollout next NotCommitted", "rollout next Committed", "rollout abort NotCommitted"], logged);
@@ -215,7 +215,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         using var events = new StreamReader(await http.GetStreamAsync(new Uri($"{address}?watch"), Stop));
         var line = await events.ReadLineAsync(Stop);
         line = line is "" ? await events.ReadLineAsync(Stop) : line;
-        var cursor = JsonDocument.Parse(line!).RootElement.GetProperty("cursor").GetString();
+        var cursor = JsonElement.Parse(line!).GetProperty("cursor").GetString();
         await (beforeReport?.Invoke() ?? Task.CompletedTask);
         using var answer = await http.PostAsJsonAsync(
             new Uri($"{address}:report"), new { id = "1", name, cursor, healthy = problem == "", problem }, Stop);

@@ -62,7 +62,7 @@ internal sealed partial class Company : IAsyncDisposable
         File.WriteAllText(PathOf("samples/Directory.Build.props"), """
             <Project>
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <Nullable>enable</Nullable>
                 <ImplicitUsings>enable</ImplicitUsings>
               </PropertyGroup>

@@ -310,7 +310,7 @@ public sealed partial class AccessTests : IAsyncDisposable
         }
 
         using var first = await all.GetAsync(new Uri("/v1/flags?keysOnly&limit=1", UriKind.Relative), Stop);
-        var cursor = System.Text.Json.JsonDocument.Parse(await first.Content.ReadAsStringAsync(Stop)).RootElement.GetProperty("cursor").GetString();
+        var cursor = System.Text.Json.JsonElement.Parse(await first.Content.ReadAsStringAsync(Stop)).GetProperty("cursor").GetString();
         few.DefaultRequestHeaders.Add("Quicksilver-Session", first.Headers.GetValues("Quicksilver-Session"));
         Assert.Equal("value of shop/a", await GetFreshAsync("/v1/flags/shop/a"));
         Assert.Contains("AccessDenied", await GetFreshAsync($"/v1/flags?keysOnly&cursor={cursor}"), StringComparison.Ordinal);

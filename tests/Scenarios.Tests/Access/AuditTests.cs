@@ -70,7 +70,7 @@ public sealed class AuditTests(AgedCluster aged)
         Assert.Equal(["audit-a", "audit-a"], [about[0].Keyspace, about[2].Keyspace]);
 
         using var http = new HttpClient();
-        var json = JsonDocument.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort("us")}/v1?history&limit=1&before={deleted.Revision.Value + 1}"), Stop)).RootElement;
+        var json = JsonElement.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort("us")}/v1?history&limit=1&before={deleted.Revision.Value + 1}"), Stop));
         var revision = json.GetProperty("revisions")[0];
         Assert.Equal((deleted.Revision.Value, 2, "k0", "k10"), (
             revision.GetProperty("revision").GetInt64(), revision.GetProperty("changeCount").GetInt32(), revision.GetProperty("changes")[0].GetProperty("deletePrefix").GetString(),
@@ -117,7 +117,7 @@ public sealed class AuditTests(AgedCluster aged)
         }
         while (line?.Contains("changes", StringComparison.Ordinal) == false);
 
-        Assert.True(JsonDocument.Parse(line!).RootElement.GetProperty("committedAt").GetDateTimeOffset() > DateTimeOffset.UnixEpoch);
+        Assert.True(JsonElement.Parse(line!).GetProperty("committedAt").GetDateTimeOffset() > DateTimeOffset.UnixEpoch);
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class AuditTests(AgedCluster aged)
         }
 
         using var http = new HttpClient();
-        var json = JsonDocument.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort(Hub)}/v1?prefix=audit-list&limit=2&cursor=audit-list-1"), Stop)).RootElement;
+        var json = JsonElement.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort(Hub)}/v1?prefix=audit-list&limit=2&cursor=audit-list-1"), Stop));
         Assert.Equal(names[2..4], json.GetProperty("keyspaces").EnumerateArray().Select(keyspace => keyspace.GetProperty("name").GetString()));
         Assert.False(json.TryGetProperty("cursor", out _));
     }

@@ -15,7 +15,7 @@ public sealed class ForeignTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         var (port, pem) = (Ports.Free(), cluster.Save(certificate.ExportCertificatePem()));
         var key = cluster.Save(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
         var script = Repository.PathOf("tests", "Scenarios.Tests", "Access", "issuer.mjs");
-        await using var issuer = await NpmPackage.ServeAsync("oauth2-mock-server", "9.3.0", script, [$"{port}", pem, key], Stop);
+        await using var issuer = await NpmPackage.ServeAsync("oauth2-mock-server", "9.4.0", script, [$"{port}", pem, key], Stop);
         await cluster.QsAsync($"access issuer add mock https://localhost:{port} --audience quicksilver --ca {pem}");
         await cluster.QsAsync("access trust editors --issuer mock --claim roles=Editor");
 

@@ -35,7 +35,7 @@ public sealed class GuardTests(SharedCluster shared)
         Assert.Contains("does not exist yet.", (await QsAsync(2, "hub", "guard", "set", Name, "--not-empty")).Errors, StringComparison.Ordinal);
         await QsAsync(0, "hub", "keyspace", "create", Name);
         await QsAsync(0, "hub", "put", Name, "old", "");
-        var before = JsonDocument.Parse((await QsAsync(0, "hub", "put", Name, "k", "v", "--json")).Output).RootElement.GetProperty("revision").GetInt64();
+        var before = JsonElement.Parse((await QsAsync(0, "hub", "put", Name, "k", "v", "--json")).Output).GetProperty("revision").GetInt64();
 
         var shown = await QsAsync(2, "hub", "guard", "set", Name, "--not-empty", "--deletes", "2");
         Assert.Equal("old\tis empty\n", shown.Output);

@@ -81,7 +81,7 @@ public sealed class UndoTests(AgedCluster aged)
         var listed = (await Cluster.QsAsync("us", "history", "qs-past", "a/1")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal([$"{last}\t-\tprefixDeleted\ta/1", $"{second}\t-\tput\tnew", $"{first}\t-\tput\told"], listed.Select(line => line[(line.IndexOf('\t', StringComparison.Ordinal) + 1)..]));
         Assert.Equal(["prefixDeleted", "put"], (await Cluster.QsAsync("us", "history", "qs-past", "a/1", "--limit", "2", "--json")).Output
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement.GetProperty("event").GetString()));
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line).GetProperty("event").GetString()));
         Assert.Equal("old\n", (await Cluster.QsAsync("us", "get", "qs-past", "a/1", "--at", $"{first}")).Output);
         Assert.Equal(3, (await Cluster.QsAsync("us", "get", "qs-past", "a/1", "--at", "0s")).ExitCode);
 
@@ -92,9 +92,9 @@ public sealed class UndoTests(AgedCluster aged)
         Assert.Contains("There is no revision", (await Cluster.QsAsync("us", "scan", "qs-past", "--at", "999999999")).Errors, StringComparison.Ordinal);
 
         using var http = new HttpClient();
-        var page = JsonDocument.Parse(await http.GetStringAsync(At("eu", "history&limit=1"), Stop)).RootElement;
+        var page = JsonElement.Parse(await http.GetStringAsync(At("eu", "history&limit=1"), Stop));
         Assert.True(page.GetProperty("versions")[0].GetProperty("deleted").GetBoolean());
-        page = JsonDocument.Parse(await http.GetStringAsync(At("eu", $"history&before={page.GetProperty("before")}"), Stop)).RootElement;
+        page = JsonElement.Parse(await http.GetStringAsync(At("eu", $"history&before={page.GetProperty("before")}"), Stop));
         Assert.Equal(["new", "old"], page.GetProperty("versions").EnumerateArray().Select(version => version.GetProperty("value").GetString()));
         Assert.False(page.TryGetProperty("before", out _));
         Assert.Equal("new", await http.GetStringAsync(At("us", $"at={second}"), Stop));
@@ -157,5 +157,5 @@ public sealed class UndoTests(AgedCluster aged)
         await writing;
     }
 
-    private static long RevisionOf(QsRun run) => JsonDocument.Parse(run.Output).RootElement.GetProperty("revision").GetInt64();
+    private static long RevisionOf(QsRun run) => JsonElement.Parse(run.Output).GetProperty("revision").GetInt64();
 }

@@ -149,7 +149,7 @@ public sealed class WatchTests(CuttableCluster cuttable)
         await cluster.LevelAsync("eu", Stop);
         var first = await cluster.QsAsync("eu", "watch", "rules", "--from", begin.ToString(), "--limit", "3", "--json");
         Assert.Equal(0, first.ExitCode);
-        var lines = first.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement).ToList();
+        var lines = first.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line)).ToList();
         Assert.Equal(["put", "deleted", "put"], lines.Select(line => line.GetProperty("event").GetString()));
         Assert.Equal(second.Revision.Value, lines[2].GetProperty("revision").GetInt64());
         await using var eu = cluster.Connect("eu");
@@ -246,7 +246,7 @@ public sealed class WatchTests(CuttableCluster cuttable)
         var said = await cluster.QsAsync("us", "watch", "prefixes", "--from", begin.ToString(), "--limit", "3");
         Assert.Equal($"{replaced.Revision}\tprefixDeleted\ta/\n{replaced.Revision}\tput\ta/b/2\tnew\n{deleted.Revision}\tprefixDeleted\tx\n", said.Output);
         var json = await cluster.QsAsync("us", "watch", "prefixes", "--from", begin.ToString(), "--limit", "1", "--json");
-        var first = JsonDocument.Parse(json.Output.Split('\n')[0]).RootElement;
+        var first = JsonElement.Parse(json.Output.Split('\n')[0]);
         Assert.Equal(("prefixDeleted", "a/"), (first.GetProperty("event").GetString(), first.GetProperty("prefix").GetString()));
     }
 

@@ -190,7 +190,7 @@ public sealed class QsTests(SharedCluster shared)
         {
             var status = await QsOfAllAsync(region, "status", "--json");
             Assert.Equal(0, status.ExitCode);
-            var nodes = status.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement).ToDictionary(node => node.GetProperty("node").GetString()!);
+            var nodes = status.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line)).ToDictionary(node => node.GetProperty("node").GetString()!);
             Assert.Equal(["eu", "hub", "us"], nodes.Keys.Order());
             Assert.Equal(("hub", "leader"), (nodes["hub"].GetProperty("role").GetString(), nodes["hub"].GetProperty("raft").GetProperty("role").GetString()));
             Assert.Equal(("replica", "eu", "pulling"), (nodes["eu"].GetProperty("role").GetString(), nodes["eu"].GetProperty("region").GetString(), nodes["eu"].GetProperty("state").GetString()));
@@ -279,7 +279,7 @@ public sealed class QsTests(SharedCluster shared)
     }
 
     private static List<JsonElement> Lines(QsRun run) =>
-        [.. run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)];
+        [.. run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
 
-    private static JsonElement Json(QsRun run) => JsonDocument.Parse(run.Output).RootElement;
+    private static JsonElement Json(QsRun run) => JsonElement.Parse(run.Output);
 }

@@ -195,7 +195,7 @@ public sealed class FlagTests(AgedCluster aged) : IAsyncDisposable
     {
         string[] packages =
         [
-            "@openfeature/server-sdk@1.23.0", "@openfeature/web-sdk@1.10.0", "@openfeature/ofrep-provider@0.1.3", "@openfeature/ofrep-web-provider@0.4.3", "eventsource@3.0.7",
+            "@openfeature/server-sdk@1.23.0", "@openfeature/web-sdk@1.10.0", "@openfeature/ofrep-provider@0.1.3", "@openfeature/ofrep-web-provider@0.4.3", "eventsource@5.1.9",
         ];
         const string ForTesters = """
             {"enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{"Audience":{"Groups":[{"Name":"segments/testers","RolloutPercentage":100}]}}}]}}

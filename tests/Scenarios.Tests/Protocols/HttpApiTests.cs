@@ -37,7 +37,7 @@ public sealed class HttpApiTests(SharedCluster shared) : IDisposable
 
         var response = await _http.SendAsync(request, Stop);
         var text = await response.Content.ReadAsStringAsync(Stop);
-        return (response, response.Content.Headers.ContentType?.MediaType is "application/json" or "application/problem+json" ? JsonDocument.Parse(text).RootElement : default);
+        return (response, response.Content.Headers.ContentType?.MediaType is "application/json" or "application/problem+json" ? JsonElement.Parse(text) : default);
     }
 
     private async Task CreateAsync(string keyspace)
@@ -214,7 +214,7 @@ public sealed class HttpApiTests(SharedCluster shared) : IDisposable
             var line = await lines.ReadLineAsync(Stop) ?? throw new InvalidOperationException("The watch ended.");
             if (line.StartsWith("data: ", StringComparison.Ordinal) || line.StartsWith('{'))
             {
-                return JsonDocument.Parse(line[line.IndexOf('{', StringComparison.Ordinal)..]).RootElement;
+                return JsonElement.Parse(line[line.IndexOf('{', StringComparison.Ordinal)..]);
             }
         }
     }

@@ -71,7 +71,7 @@ build() {
         echo '</Solution>'
     } >released.slnx
     dotnet build released.slnx -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
-        -p:Features=run-nullable-analysis=never \
+        -p:Features=run-nullable-analysis=never -p:RollForward=Major \
         -p:DebugType=none -p:GenerateDocumentationFile=false -p:CreateHardLinksForCopyLocalIfPossible=true \
         -p:NuGetAudit=false -p:ShouldUnsetParentConfigurationAndPlatform=false >build.log 9>&- || { cat build.log >&2; exit 1; }
 

@@ -89,7 +89,7 @@ internal sealed class TypedJson<T>
         {
             // A contract that the application has changed by hand cannot be made again with other options.
             var isOfOptions = type.Options.TryGetTypeInfo(typeof(T), out var resolved) && resolved == type;
-            return isOfOptions ? (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)) : type;
+            return isOfOptions ? options.GetTypeInfo<T>() : type;
         }
         catch (InvalidOperationException)
         {

@@ -376,7 +376,8 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
             }
 
             var open = _open.Keys.ToList();
-            await Task.WhenAny(Task.WhenAll(open.Select(connection => connection.Ended)), Task.Delay(EndLimit, _network._time)).ConfigureAwait(false);
+            await Task.WhenAll(open.Select(connection => connection.Ended)).WaitAsync(EndLimit, _network._time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             open.ForEach(connection => connection.Dispose());
         }
     }
