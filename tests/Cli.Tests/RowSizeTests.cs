@@ -13,9 +13,9 @@ public sealed class RowSizeTests
 {
     [Theory]
     [InlineData("list", false, "a\n", "\0", 1, "line 2 is filled with zero bytes")]
-    [InlineData("list", false, "a\n", "b", 17, "line 2 has more than 16777216 characters")]
+    [InlineData("list", false, "a\n", "b", 17, "line 2 has more than 16777216 bytes")]
     [InlineData("csv", false, "key,value\n", "a,1,", 5, "line 2 has more than 100000 cells")]
-    [InlineData("csv", false, "key,value\na,\"", "b,1\n", 17, "line 2 has more than 16777216 characters")]
+    [InlineData("csv", false, "key,value\na,\"", "b,1\n", 17, "line 2 has more than 16777216 bytes")]
     [InlineData("csv", false, "key,", "name", 9, "too much for a header")]
     [InlineData("json", true, "[{\"key\":\"", "a", 17, "more than 16777216 bytes")]
     [InlineData("json", false, "{", "\"value\":\"\",", 1, "repeats its fields")]

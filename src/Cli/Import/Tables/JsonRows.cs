@@ -23,11 +23,11 @@ internal static class JsonRows
         Stream text, ImportContext context, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var table = new JsonTable(context, "line");
-        await foreach (var line in LineReader.ReadAsync(text, RowLimit.MaxChars, cancellation))
+        await foreach (var line in LineReader.ReadAsync(text, RowLimit.MaxBytes, cancellation))
         {
             if (line.IsTooLong)
             {
-                yield return new(line.Number, null, $"it has more than {RowLimit.MaxChars} bytes");
+                yield return new(line.Number, null, $"it has more than {RowLimit.MaxBytes} bytes");
             }
             else if (!line.Bytes.Span.Trim(" \t"u8).IsEmpty)
             {
@@ -43,7 +43,7 @@ internal static class JsonRows
     {
         var head = text as HeadStream ?? new(text);
         var layout = await JsonLayout.FindAsync(head, context.Columns, cancellation);
-        var (values, table) = (new JsonValues(head, RowLimit.MaxChars), new JsonTable(context, "record"));
+        var (values, table) = (new JsonValues(head, RowLimit.MaxBytes), new JsonTable(context, "record"));
         long number = 0;
         await foreach (var _ in ArraysAsync(values, layout, context.Columns, cancellation))
         {

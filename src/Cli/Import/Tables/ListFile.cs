@@ -46,7 +46,7 @@ internal static partial class ListFile
         while (await rows.ReadAsync(cancellation) is { } row)
         {
             // Lists that were joined with cat can have a byte order mark on any line.
-            var key = Comment().Replace(string.Join('\0', row.Cells).TrimStart('\uFEFF'), "").Trim();
+            var key = Comment().Replace(row.Cells[0].TrimStart('\uFEFF'), "").Trim();
             if (key.Length == 0 || QueryOutput.IsFooter(row))
             {
                 continue;
@@ -82,7 +82,7 @@ internal static partial class ListFile
             return row.Problem;
         }
 
-        if (row.Cells.Length > 1)
+        if (row.Cells[0].Contains('\0'))
         {
             return RowLimit.ZeroByte;
         }

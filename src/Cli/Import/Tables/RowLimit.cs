@@ -1,15 +1,14 @@
-using CsvHelper;
+using Quicksilver.Client;
 
 namespace Quicksilver.Cli.Import;
 
 /// <summary>
 /// Gives a parser text only while its row is within the limits. A quote that is never closed, or a file without line ends, must
-/// not take the rest of the file into memory.
+/// not take the rest of the file into memory. The parser asks for more only if its row is incomplete.
 /// </summary>
-internal sealed class RowLimit(TextReader text) : TextReader
+internal sealed class RowLimit(Stream text, byte[] separator) : ForwardStream
 {
-    /// <summary>Of a row of text. A row in JSON may have as many bytes.</summary>
-    public const int MaxChars = 16 << 20;
+    public const int MaxBytes = 16 << 20;
 
     /// <summary>A cell takes memory even if it is empty. A spreadsheet has at most 16,384 columns.</summary>
     public const int MaxCells = 100_000;
@@ -17,39 +16,48 @@ internal sealed class RowLimit(TextReader text) : TextReader
     public const string ZeroByte = "it has a zero byte, so the file may be corrupted, or its download may have been cut";
 
     /// <summary>The limits are checked after each piece.</summary>
-    private const int PieceChars = 64 * 1024;
+    private const int PieceBytes = 64 * 1024;
 
-    private CsvParser? _parser;
     private long _line;
-    private long _start;
-    private bool _endsWithZero;
+    private int _bytes;
+    private int _separators;
+    private bool _pieceHasQuote;
+    private bool _rowMayHaveQuote;
+    private byte _last = (byte)'\n';
 
-    public void StartRow(CsvParser parser) => (_parser, _line, _start) = (parser, parser.RawRow + 1L, parser.CharCount);
+    /// <summary>True once the text has ended, if its last line has no line end.</summary>
+    public bool EndsWithinLine { get; private set; }
+
+    public void StartRow(long line) => (_line, _bytes, _separators, _rowMayHaveQuote) = (line, 0, 0, _pieceHasQuote);
 
     /// <summary>Throws <see cref="InvalidDataException"/> if the row is over a limit.</summary>
-    public override async Task<int> ReadAsync(char[] buffer, int index, int count)
+    public void Check(int bytes, int cells)
     {
-        var isLong = _parser!.CharCount - _start > MaxChars;
-        if (isLong || (_parser.CharCount > _start && _parser.Count > MaxCells))
+        if (bytes > MaxBytes || cells > MaxCells)
         {
             throw new InvalidDataException(
-                _endsWithZero ? $"line {_line} is filled with zero bytes. Was its download cut?"
-                : isLong ? $"line {_line} has more than {MaxChars} characters. A quote may not be closed, or line ends may be missing."
+                _last == 0 ? $"line {_line} is filled with zero bytes. Was its download cut?"
+                : bytes > MaxBytes ? $"line {_line} has more than {MaxBytes} bytes. A quote may not be closed, or line ends may be missing."
                 : $"line {_line} has more than {MaxCells} cells. Line ends may be missing.");
         }
-
-        var read = await text.ReadAsync(buffer.AsMemory(index, Math.Min(count, PieceChars)));
-        _endsWithZero = read > 0 && buffer[index + read - 1] == '\0';
-        return read;
     }
 
-    protected override void Dispose(bool disposing)
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (disposing)
+        // Within quotes, a separator starts no cell.
+        Check(_bytes, _rowMayHaveQuote ? 0 : _separators);
+        var read = await text.ReadAsync(buffer[..Math.Min(buffer.Length, PieceBytes)], cancellationToken);
+        if (read == 0)
         {
-            text.Dispose();
+            EndsWithinLine = _last is not ((byte)'\r' or (byte)'\n');
+            return 0;
         }
 
-        base.Dispose(disposing);
+        var piece = buffer.Span[..read];
+        (_last, _pieceHasQuote) = (piece[^1], piece.Contains((byte)'"'));
+        _rowMayHaveQuote |= _pieceHasQuote;
+        _separators += piece.Count(separator);
+        _bytes += read;
+        return read;
     }
 }

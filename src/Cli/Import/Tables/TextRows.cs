@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Text;
 using CsvHelper;
-using CsvHelper.Configuration;
 
 namespace Quicksilver.Cli.Import;
 
@@ -48,91 +46,107 @@ internal sealed class TextRows : IDisposable
 
     private const string BadText = $"it is not valid UTF-8. Save the file as UTF-8, or {TextInput.EncodingAdvice}";
 
-    private readonly CsvParser _parser;
+    /// <summary>Keeps the place of bytes that cannot be decoded, so that the message can name their line.</summary>
+    private static readonly Encoding s_marking =
+        Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, new DecoderReplacementFallback($"{Invalid}"));
+
+    private readonly CsvReader _reader;
     private readonly RowLimit _limit;
+    private readonly bool _isList;
     private readonly bool _hasQuotes;
+    private readonly bool _trims;
     private readonly bool _mayBeCut;
-    private bool _hasBadQuote;
+    private long _nextLine = 1;
+
+    /// <summary>Whether there is another row; null unless the reader has moved to it already.</summary>
+    private bool? _hasNext;
 
     /// <param name="separator">Null for whole lines.</param>
     /// <param name="trims">True if spaces around the cells only make the file readable.</param>
     public TextRows(Stream text, string? separator, bool trims = false, Quoting? quoting = null)
     {
-        var encoding = Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, Marking);
-        var reader = new StreamReader(text, encoding, detectEncodingFromByteOrderMarks: false, 64 * 1024, leaveOpen: true);
-        _hasQuotes = separator is not null && quoting is null or Quoting.Csv;
+        (_hasQuotes, _trims) = (separator is not null && quoting is null or Quoting.Csv, trims);
         _mayBeCut = text is HeadStream { MayBeCut: true };
-        _limit = new(reader);
-        _parser = new(_limit, new CsvConfiguration(CultureInfo.InvariantCulture)
-        {
-            Delimiter = separator ?? "\0",
-            Mode = _hasQuotes ? CsvMode.RFC4180 : CsvMode.NoEscape,
-            IgnoreBlankLines = false,
-            TrimOptions = trims ? TrimOptions.Trim : TrimOptions.None,
-            ExceptionMessagesContainRawData = false,
 
-            // A quote inside of a cell without quotes, as in 5" disk, is text.
-            BadDataFound = bad => _hasBadQuote |= bad.Field.AsSpan().TrimStart(' ').StartsWith('"'),
+        // A list has no cells, so their limit applies to its zero bytes.
+        _limit = new(text, Encoding.UTF8.GetBytes(separator ?? "\0"));
+        (_isList, separator) = (separator is null, separator ?? "\t");
+
+        // The reader itself splits only at a tab, or at a printable ASCII character.
+        var isPlain = separator is ['\t' or (>= ' ' and <= '~')];
+        var input = isPlain ? (Stream)_limit : new CsvSeparatorStream(_limit, separator, separator == "\x1F" ? '\x1E' : '\x1F');
+        _reader = CsvReader.Create(input, new()
+        {
+            Separator = isPlain ? separator[0] : null,
+            Mode = _hasQuotes ? CsvMode.Rfc4180 : CsvMode.NoEscape,
+            HasHeader = false,
+            SkipEmptyLines = false,
+            TrimWhitespace = trims,
+            WhitespaceCharacters = " ",
         });
     }
-
-    /// <summary>Keeps the place of bytes that cannot be decoded, so that the message can name their line.</summary>
-    private static DecoderFallback Marking { get; } = new DecoderReplacementFallback($"{Invalid}");
 
     /// <summary>Returns null at the end. Throws <see cref="InvalidDataException"/> if a row is too long.</summary>
     public async ValueTask<TextRow?> ReadAsync(CancellationToken cancellation)
     {
-        var line = _parser.RawRow + 1L;
-        _limit.StartRow(_parser);
-        if (!await _parser.ReadAsync().WaitAsync(cancellation))
+        if (!(_hasNext ?? await MoveAsync(cancellation)))
         {
             return null;
         }
 
-        _hasBadQuote = false;
-        var cells = _parser.Record!;
-        var raw = _parser.RawRecord;
-        var hasLineEnd = raw is [.., '\r' or '\n'];
-        var problem = _hasBadQuote || (_hasQuotes && EndsWithinQuotes(raw)) ? BadQuote
-            : !IsText(raw) ? BadText
-            : raw.Contains('\0') ? RowLimit.ZeroByte
-            : null;
-        return new(line, cells, problem)
-        {
-            HasLineEnd = hasLineEnd,
-            HasSeveralLines = raw.AsSpan().TrimEnd("\r\n").ContainsAny('\r', '\n'),
-            MayBeCut = _mayBeCut && !hasLineEnd && line > 1,
-            Quoted = _hasQuotes && raw.Contains('"') ? FindQuoted(raw, _parser.Delimiter[0], cells.Length) : null,
-        };
+        var row = CurrentRow();
+
+        // The reader does not tell whether a row has a line end. Only the last one can lack it.
+        _hasNext = _limit.EndsWithinLine ? await MoveAsync(cancellation) : null;
+        return _hasNext == false ? row with { HasLineEnd = false, MayBeCut = _mayBeCut && row.Line > 1 } : row;
     }
 
     /// <summary>False if bytes of the cell could not be decoded.</summary>
     public static bool IsText(string cell) => !cell.Contains(Invalid);
 
-    public void Dispose() => _parser.Dispose();
+    public void Dispose() => _reader.Dispose();
 
-    /// <summary>The parser does not tell which cells had quotes.</summary>
-    private static bool[]? FindQuoted(ReadOnlySpan<char> raw, char separator, int cells)
+    private async ValueTask<bool> MoveAsync(CancellationToken cancellation)
     {
-        bool[]? quoted = null;
-        for (var column = 0; column < cells; column++)
+        _limit.StartRow(_nextLine);
+        try
         {
-            raw = separator == ' ' ? raw : raw.TrimStart(' ');
-
-            // A doubled quote closes one part of the cell, and opens the next.
-            while (raw is ['"', .. var rest])
-            {
-                (quoted ??= new bool[cells])[column] = true;
-                raw = rest[(rest.IndexOf('"') + 1)..];
-            }
-
-            raw = raw[(raw.IndexOf(separator) + 1)..];
+            // A read from a pipe may ignore the token.
+            var moving = _reader.ReadAsync(cancellation);
+            return moving.IsCompleted ? await moving : await moving.AsTask().WaitAsync(cancellation);
         }
-
-        return quoted;
+        catch (CsvFormatException e)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
     }
 
-    /// <summary>At the end of a truncated file, the parser takes a doubled quote for the closing one.</summary>
-    private static bool EndsWithinQuotes(string raw) =>
-        raw.EndsWith("\"\"", StringComparison.Ordinal) && raw.AsSpan().Count('"') % 2 == 1;
+    private TextRow CurrentRow()
+    {
+        var raw = _reader.RawRecord;
+        _limit.Check(raw.Length, _reader.FieldCount);
+        var (cells, hasBadQuote) = (new string[_isList ? 1 : _reader.FieldCount], false);
+        bool[]? quoted = null;
+        for (var column = 0; column < cells.Length; column++)
+        {
+            cells[column] = s_marking.GetString(_isList ? raw : _reader.GetSpan(column));
+
+            // A quote inside of a cell without quotes, as in 5" disk, is text.
+            if (_hasQuotes && _reader.GetRawSpan(column) is var cell && cell.TrimStart((byte)' ').StartsWith((byte)'"'))
+            {
+                (quoted ??= new bool[cells.Length])[column] = true;
+                hasBadQuote |= !IsWellQuoted(_trims ? cell.Trim((byte)' ') : cell);
+            }
+        }
+
+        var problem = hasBadQuote ? BadQuote : !cells.All(IsText) ? BadText : raw.Contains((byte)0) ? RowLimit.ZeroByte : null;
+        var lineEnds = raw.Count((byte)'\n') + raw.Count((byte)'\r') - raw.Count("\r\n"u8);
+        var line = _nextLine;
+        _nextLine += 1 + lineEnds;
+        return new(line, cells, problem) { HasLineEnd = true, HasSeveralLines = lineEnds > 0, Quoted = quoted };
+    }
+
+    /// <summary>True if a cell starts and ends with a quote, and each quote between them is doubled.</summary>
+    private static bool IsWellQuoted(ReadOnlySpan<byte> cell) =>
+        cell is [(byte)'"', .. var inner, (byte)'"'] && inner.Count((byte)'"') == 2 * inner.Count("\"\""u8);
 }
