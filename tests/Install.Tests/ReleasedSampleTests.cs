@@ -92,7 +92,9 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
         var text = await File.ReadAllTextAsync(file, Stop);
         text = PackageWithoutVersion().Replace(text, found => $"{found.Value} Version=\"{Pin.All[found.Groups[1].Value].Newest}\"");
         text = ProjectReference().Replace(text, $"PackageReference Include=\"Quicksilver.Orleans.$1\" Version=\"{Release.Version}\"");
-        await File.WriteAllTextAsync(file, text, Stop);
+
+        // The changelog has this upgrade step.
+        await File.WriteAllTextAsync(file, text.Replace(">net10.0<", ">net11.0<", StringComparison.Ordinal), Stop);
         await File.WriteAllTextAsync(
             project.Sub("Directory.Build.props"),
             "<Project><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>", Stop);
