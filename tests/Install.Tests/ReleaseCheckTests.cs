@@ -43,14 +43,14 @@ public sealed class ReleaseCheckTests : IDisposable
     public async Task Release_is_accepted_only_with_the_newest_runtime_and_on_the_commit_of_its_tag()
     {
         await CommitAsync();
-        Offer("10.0.9");
-        Offer("11.0.0");
+        Offer("11.0.9");
+        Offer("12.0.0");
         Assert.Equal((0, ""), await RunAsync("git tag v1.2.3 && infra/release/check.sh v1.2.3"));
 
-        Offer("10.0.10");
+        Offer("11.0.10");
         var (code, errors) = await RunAsync("infra/release/check.sh v1.2.3");
         Assert.Equal(1, code);
-        Assert.Contains("Set ShippedRuntimeVersion in Directory.Packages.props to 10.0.10", errors, StringComparison.Ordinal);
+        Assert.Contains("Set ShippedRuntimeVersion in Directory.Packages.props to 11.0.10", errors, StringComparison.Ordinal);
 
         (code, errors) = await RunAsync("git commit -q --allow-empty -m later && infra/release/check.sh v1.2.3");
         Assert.Equal(1, code);
@@ -68,7 +68,7 @@ public sealed class ReleaseCheckTests : IDisposable
         }
 
         Write("Directory.Build.props", "<VersionPrefix>1.2.3</VersionPrefix>\n");
-        Write("Directory.Packages.props", "<ShippedRuntimeVersion>10.0.9</ShippedRuntimeVersion>\n");
+        Write("Directory.Packages.props", "<ShippedRuntimeVersion>11.0.9</ShippedRuntimeVersion>\n");
         Write("infra/chart/Chart.yaml", "version: 1.2.3\nappVersion: \"1.2.3\"\n");
         Write("CHANGELOG.md", "## [1.2.3] - 2026-01-31\n");
         Write("Quicksilver.Orleans.sln", "Microsoft Visual Studio Solution File, Format Version 12.00\n");
