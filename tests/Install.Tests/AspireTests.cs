@@ -20,7 +20,8 @@ public sealed class AspireTests(Installation installation)
         Needs.Program("curl", "curl");
         var version = isNewest ? Pin.All["Aspire.Hosting"].Newest : Pin.All["Aspire.Hosting"].Oldest;
         var sdks = $$"""{ "msbuild-sdks": { "Aspire.AppHost.Sdk": "{{version}}" } }""";
-        await Task.WhenAll(installation.PackNodeToolAsync(), RestoreAspireAsync(sdks));
+        await Task.WhenAll(
+            installation.PackNodeToolAsync(), RestoreAspireAsync(sdks), isNewest ? InstallCliAsync(version!) : Task.CompletedTask);
         var folder = Directory.CreateDirectory(installation.Sub("AppHost"));
         folder.Delete(recursive: true);
         folder.Create();
@@ -29,7 +30,7 @@ public sealed class AspireTests(Installation installation)
         Assert.Equal(version, DependencyFile.PackagesOf($"{host}.deps.json")["Aspire.Hosting"]);
         var temporary = Directory.CreateDirectory(installation.Sub("t")).FullName;
         var output = await installation.RunAsync(
-            "env", installation.Sub("AppHost"), Stop, $"TMPDIR={temporary}", "ASPIRE_CLI_TELEMETRY_OPTOUT=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true",
+            "env", installation.Sub("AppHost"), Stop, $"TMPDIR={temporary}", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true",
             "ASPIRE_VERSION_CHECK_DISABLED=true", "Logging__LogLevel__Default=Debug", host);
 
         Assert.True(output.Contains("web saw: Tea", StringComparison.Ordinal) && output.Contains("flags: OK", StringComparison.Ordinal), output);
@@ -39,6 +40,16 @@ public sealed class AspireTests(Installation installation)
         await Eventually.TrueAsync(
             () => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().All(listener => listener.Port != port), "the end of the node", Stop);
         Assert.Empty(Directory.GetDirectories(temporary, "quicksilver-aspire-*"));
+    }
+
+    /// <summary>From version 17 on, an app host gets its orchestrator from Aspire's command line tool.</summary>
+    private async Task InstallCliAsync(string version)
+    {
+        using var folder = new TempDirectory();
+        await using var install = ChildProcess.StartFile(
+            "dotnet", ["tool", "install", "Aspire.Cli", "--version", version, "--tool-path", installation.Sub("aspire")],
+            new Dictionary<string, string> { ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1" }, folder.Path);
+        Assert.True(await install.WaitAsync(Stop) == 0, install.Errors);
     }
 
     /// <summary>From the sources of this machine into its package folder: the installation itself downloads nothing.</summary>

@@ -142,7 +142,7 @@ public sealed class Installation : IAsyncLifetime
         new Dictionary<string, string>
         {
             ["NUGET_PACKAGES"] = Sub("restored"), ["DOTNET_NOLOGO"] = "1", ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
-            ["MSBUILDDISABLENODEREUSE"] = "1",
+            ["MSBUILDDISABLENODEREUSE"] = "1", ["ASPIRE_CLI_TELEMETRY_OPTOUT"] = "true", ["ASPIRE_HOME"] = Sub("aspire-home"),
         },
         directory);
 
