@@ -83,6 +83,9 @@ internal static class FeatureLevels
     /// <summary>A transaction may be uploaded in parts. Replicas of the last release reject its records.</summary>
     public const int BulkTransactions = 10;
 
+    /// <summary>The leader makes each plan of a rollout strict that has no choice stored.</summary>
+    public const int StrictPlans = 10;
+
     /// <summary>Below this level, a leader takes no writes until it has raised the hub to <see cref="Baseline"/>.</summary>
     public const int LowestWritable = 6;
 

@@ -80,7 +80,7 @@ public sealed class RolloutOutcomeTests : ISequencer, IAsyncDisposable
         await ReachAsync(state => state.Phase == RolloutPhase.Baking);
         var written = Put("flags.next", "switch", "off").Revision.Value;
         SetFree(MinFree - 1);
-        await OrderAsync(new(OrderKind.Next) { Step = State.Steps[^1] }, state => state.Phase == RolloutPhase.Copying);
+        await OrderAsync(RolloutDecisions.Skip(State), state => state.Phase == RolloutPhase.Copying);
 
         await OrderAsync(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), written)] }, state => state.Push is null);
         Assert.Equal(("off", "off", null), (Get("flags", "switch"), Get("flags.ring2", "switch"), Get("flags.ring2", "mode")));

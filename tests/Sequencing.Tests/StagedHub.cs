@@ -93,8 +93,8 @@ internal sealed class StagedHub : IAsyncDisposable
     public async Task RollOutAsync()
     {
         await BakeAsync();
-        await OrderAsync(OrderKind.Next);
-        await OrderAsync(OrderKind.Next);
+        await OrderAsync(RolloutDecisions.Skip(State));
+        await OrderAsync(RolloutDecisions.Skip(State));
     }
 
     public async Task DriveAsync(Func<RolloutState, bool> until)

@@ -130,7 +130,7 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
                 Assert.Equal((i < ring, i < ring), (settings["is-new"] == "on", await flags.IsEnabledAsync("is-new")));
             }
 
-            state = await rollouts.OrderAsync("staged", new(OrderKind.Next) { Step = state.Steps[^1] }, Stop);
+            state = await rollouts.OrderAsync("staged", RolloutDecisions.Skip(state), Stop);
         }
 
         Array.ForEach(hosts, host => host.Dispose());

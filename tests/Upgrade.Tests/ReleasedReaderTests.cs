@@ -53,9 +53,9 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         var refusal = await ReleasedAsync("eu", $"put {Keyspace} Title mine", code: 7);
         Assert.Contains($"write to '{Keyspace}.next'", refusal, StringComparison.Ordinal);
 
-        await QsAsync($"rollout next {Keyspace}");
+        await QsAsync($"rollout next {Keyspace} --skip-bake");
         await ExpectAsync("ring-2", "new", "new", "old");
-        await QsAsync($"rollout next {Keyspace}");
+        await QsAsync($"rollout next {Keyspace} --skip-bake");
         await Eventually.TrueAsync(() => TitleOf(stable) == "new", "the change in the stable copy", Stop);
 
         // An application that started before the keyspace was staged stays in its ring with its next connection.

@@ -61,7 +61,7 @@ public sealed class ReleasedRolloutTests
         {
             var state = await rollouts.ReadAsync("running", ReadOptions.Linearizable, Stop);
             Assert.Equal((RolloutPhase.Baking, ring), (state.Phase, state.Ring));
-            Assert.Null((await rollouts.OrderAsync("running", new(OrderKind.Next) { Step = state.Steps[^1] }, Stop)).Refusal);
+            Assert.Null((await rollouts.OrderAsync("running", RolloutDecisions.Skip(state), Stop)).Refusal);
         }
     }
 

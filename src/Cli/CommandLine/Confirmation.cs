@@ -10,18 +10,24 @@ internal static class Confirmation
     /// <summary>Throws <see cref="ArgumentException"/> unless the person types the name.</summary>
     public static async Task RequireAsync(Invocation run, bool isConfirmed, string consequence, string name)
     {
-        if (isConfirmed || run.Around is not { CommandIsTyped: true, ErrorsAreSeen: true, Width: not null })
-        {
-            return;
-        }
-
-        run.Errors.Ask($"{consequence} Type '{name}' to confirm: ");
-
-        // A read of a terminal cannot be cancelled.
-        var typed = await Task.Run(() => new StreamReader(run.Around.Input()).ReadLine()).WaitAsync(run.Cancellation);
-        if (typed?.Trim() != name)
+        if (!isConfirmed && await AskAsync(run, $"{consequence} Type '{name}' to confirm: ") is { } typed && typed != name)
         {
             throw new ArgumentException("Nothing was deleted. To skip this question, add --yes.");
         }
+    }
+
+    /// <summary>The answer, or null if no person has typed the command.</summary>
+    public static async Task<string?> AskAsync(Invocation run, string question)
+    {
+        if (run.Around is not { CommandIsTyped: true, ErrorsAreSeen: true, Width: not null })
+        {
+            return null;
+        }
+
+        run.Errors.Ask(question);
+
+        // A read of a terminal cannot be cancelled.
+        var typed = await Task.Run(() => new StreamReader(run.Around.Input()).ReadLine()).WaitAsync(run.Cancellation);
+        return typed?.Trim() ?? "";
     }
 }

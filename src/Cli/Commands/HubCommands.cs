@@ -172,6 +172,7 @@ internal static class HubCommands
                 return await RefuseAsync(run, $"The hub was not upgraded, because strangers can get rights.\n{string.Join('\n', open)}");
             }
 
+            var lenient = await UpgradeCheck.FindLenientPlansAsync(run);
             await using var administrator = run.HubAdministrator;
             var refusal = await administrator.UpgradeAsync(Longer(run.Deadline), run.Cancellation);
             refusal ??= await UpgradeCheck.FindOldLeaderAsync(run);
@@ -187,6 +188,13 @@ internal static class HubCommands
             else
             {
                 run.WriteLine("the hub is upgraded");
+            }
+
+            foreach (var name in lenient)
+            {
+                await run.Errors.WriteLineAsync(
+                    $"qs: The plan of '{name}' is now strict: a collapse of successful answers takes a change back. "
+                    + $"To let one change pass, run 'qs rollout accept {name}'.");
             }
 
             return ExitCodes.Ok;

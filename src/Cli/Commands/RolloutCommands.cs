@@ -19,7 +19,8 @@ internal static class RolloutCommands
         rollout.Subcommands.Add(DiffCommand.Build(add));
         rollout.Subcommands.Add(RolloutReports.Wait(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Abort, "abort", "Takes the change back from all rings, and holds the keyspace"));
-        rollout.Subcommands.Add(Next(add));
+        rollout.Subcommands.Add(DecisionCommands.Next(add));
+        rollout.Subcommands.Add(DecisionCommands.Accept(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Resume, "resume", "Ends a hold, so that the next rollout starts"));
         rollout.Subcommands.Add(Plain(add, OrderKind.Discard, "discard", "Sets all rings and KEYSPACE.next back to the stable copy"));
         rollout.Subcommands.Add(PushCommand.Build(add));
@@ -75,21 +76,7 @@ internal static class RolloutCommands
         }
     }
 
-    private static Command Next(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
-    {
-        var keyspace = ValueCommands.KeyspaceArgument();
-        var inParts = new Option<bool>("--in-parts") { Description = "Start a change that is held because it exceeds one transaction" };
-        var verb = new Verb(
-            "next", Needs.Write, "Lets the current ring pass without waiting for its bake time", "qs rollout next routes") { keyspace, inParts };
-        return add(verb, async (parsed, run) =>
-        {
-            var name = parsed.GetRequiredValue(keyspace);
-            var state = await ReadAsync(run, name);
-            return await OrderAsync(run, name, new(OrderKind.Next) { Step = state.Ring > 0 ? state.Steps[^1] : null, InParts = parsed.GetValue(inParts) });
-        });
-    }
-
-    private static Task<RolloutState> ReadAsync(Invocation run, string name) =>
+    internal static Task<RolloutState> ReadAsync(Invocation run, string name) =>
         new RolloutClient(run.Client).ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Linearizable, run.Cancellation);
 
     /// <param name="done">What to say to people; by default the new state.</param>

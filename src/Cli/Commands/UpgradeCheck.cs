@@ -1,3 +1,4 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -6,6 +7,20 @@ namespace Quicksilver.Cli.Commands;
 /// <summary>A leader raises the feature level only as far as its own version knows, and reports that as a success.</summary>
 internal static class UpgradeCheck
 {
+    /// <summary>The staged keyspaces whose plans become strict with the upgrade, as far as the caller may read them.</summary>
+    public static async Task<List<string>> FindLenientPlansAsync(Invocation run)
+    {
+        try
+        {
+            return await new RolloutClient(run.Client).ListAsync(run.Cancellation)
+                .Where(one => one.State.Plan!.IsStrict is null).Select(one => one.Name).ToListAsync(run.Cancellation);
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Says why the upgrade is not complete, or returns null. It only warns if the whole hub is older than this tool.</summary>
     public static async Task<string?> FindOldLeaderAsync(Invocation run)
     {

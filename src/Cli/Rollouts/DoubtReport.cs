@@ -18,7 +18,7 @@ internal static class DoubtReport
         foreach (var doubt in result.Doubts)
         {
             json.WriteStartObject();
-            json.WriteString("kind", JsonNamingPolicy.CamelCase.ConvertName($"{doubt.Kind}"));
+            json.WriteString("kind", doubt.IsSkip ? "skipped" : JsonNamingPolicy.CamelCase.ConvertName($"{doubt.Kind}"));
             json.WriteNumber("ring", doubt.Ring);
             json.WriteString("application", doubt.Application);
             json.WriteString("operation", doubt.Operation);

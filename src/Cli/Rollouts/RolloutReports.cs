@@ -114,8 +114,8 @@ internal static class RolloutReports
 
                 // The counts of a doubt grow while a ring waits, which is no reason to repeat it.
                 var doubts = state.Doubts?.Where(one => !one.HasPassed) ?? [];
-                var decision = state.AwaitsDecision
-                    ? $"{DoubtReport.List(doubts)}{Environment.NewLine}qs: {RolloutWords.AdviceForDoubts(name)}"
+                var decision = state.AwaitsDecision || state.AwaitsApproval
+                    ? $"{DoubtReport.List(doubts)}{Environment.NewLine}qs: {RolloutWords.AdviceForDecision(name, state)}"
                     : "";
                 await (text == said ? Task.CompletedTask : run.Errors.WriteLinesAsync($"qs: {name}: {Terminal.Line(said = text)}{decision}"));
             }
@@ -155,6 +155,8 @@ internal static class RolloutReports
             json.WriteString("keyspace", name);
             json.WriteString("phase", JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"));
             json.WriteNumber("ring", state.Ring);
+            json.WritePropertyName("change");
+            json.WriteRawValue(state.Change is { } change ? $"{change}" : "null");
             json.WriteString("waiting", state.Waiting);
             json.WriteString("reason", state.Reason);
             json.WriteStartArray("rings");
@@ -200,14 +202,13 @@ internal static class RolloutReports
             run.WriteLine(untested);
         }
 
-        if (state.AwaitsDecision)
+        if (state.AwaitsDecision || state.AwaitsApproval)
         {
-            run.WriteLine(RolloutWords.AdviceForDoubts(name));
+            run.WriteLine(RolloutWords.AdviceForDecision(name, state));
         }
         else if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
         {
-            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : "let the ring pass without waiting";
-            run.WriteLine($"To {purpose}, run 'qs rollout next {name}'.");
+            run.WriteLine($"To let the ring pass without waiting, run '{RolloutDecisions.CommandToSkip(name, state)}'.");
         }
 
         if (state.Phase == RolloutPhase.Held)

@@ -37,12 +37,12 @@ internal static class SetCommand
         var freeze = new Option<bool>("--freeze") { Description = "Stop all changes except pushes from entering another ring; --freeze false ends that" };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Take a change back if successful answers collapse, and wait for a person at other signs of harm; "
-                + "--strict false ends that",
+            Description = "Take a change back if successful answers collapse, and wait for a person at other signs of harm. "
+                + "A new plan is strict; --strict false ends that",
         };
         var verb = new Verb(
             "set", Needs.Write, "Stages a keyspace, or changes the options that are given",
-            "qs rollout set routes --ring canary --ring '*' --bake 10m --strict")
+            "qs rollout set routes --ring canary --ring '*' --bake 10m")
         {
             keyspace, rings, bake, strict, quiet, tolerate, timed, require, ignore, reporters, approve, ringBakes, freeze,
         };
@@ -83,7 +83,7 @@ internal static class SetCommand
         var bake = Time(plan.Bake) + string.Concat(plan.RingBakes?.OrderBy(one => one.Key).Select(one => $", ring {one.Key} for {Time(one.Value)}") ?? []);
         return $"Each ring bakes for {bake}{(plan.IsTimed ? ", even without readers" : "")}; "
             + $"{plan.ToleratePercent} % of an application's instances in a region may fail."
-            + (plan.IsStrict == true ? " The plan is strict." : "")
+            + (plan.IsStrict == true ? " The plan is strict." : " The plan is not strict: a collapse does not stop a change.")
             + Listed("Required", plan.Required) + Listed("Ignored", plan.Ignored)
             + Listed("Principals whose reports count", plan.Reporters)
             + (plan.ApprovedRing > 0 ? $" A change leaves ring {plan.ApprovedRing} only by 'qs rollout next'." : "")

@@ -199,7 +199,8 @@ internal static class Diagnosis
         {
             yield return Say(
                 ProblemKind.RolloutUndecided, HealthLevel.Attention,
-                $"A change of keyspace '{doubt[0]}' waits for a decision, because {doubt[^1]}. {RolloutWords.AdviceForDoubts(doubt[0])}",
+                $"A change of keyspace '{doubt[0]}' waits for a decision, because {doubt[^1]}. "
+                + $"If the change is right, run 'qs rollout accept {doubt[0]}'. If it is not, run 'qs rollout abort {doubt[0]}'.",
                 "quicksilverrolloutundecided", null, $"qs rollout status {doubt[0]}") with { Subject = doubt[0] };
         }
 

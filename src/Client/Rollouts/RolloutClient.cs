@@ -85,6 +85,11 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         {
             if (sent is null)
             {
+                if (state.IsSettled && RolloutDecisions.RefusalOf(name, state, order) is { } refusal)
+                {
+                    return state with { Refusal = refusal };
+                }
+
                 // The hub would refuse these while it copies. If another order waits, the hub takes it with a change of the state.
                 if (state.IsSettled || state.Waiting is not null || order.Kind is not (OrderKind.Set or OrderKind.Next or OrderKind.Resume))
                 {

@@ -58,9 +58,12 @@ internal static class RolloutWords
         _ => "as usual",
     };
 
-    /// <summary>What a person can do for a ring that waits for a decision.</summary>
-    public static string AdviceForDoubts(string name) =>
-        $"If the change is right, run 'qs rollout next {name}'. If it is not, run 'qs rollout abort {name}'.";
+    /// <summary>What a person can do for a ring that waits for a decision or an approval.</summary>
+    public static string AdviceForDecision(string name, RolloutState state)
+    {
+        var command = state.AwaitsApproval ? RolloutDecisions.CommandToApprove(name, state) : RolloutDecisions.CommandToAccept(name, state);
+        return $"If the change is right, run '{command}'. If it is not, run 'qs rollout abort {name}'.";
+    }
 
     public static string AdviceFor(string name, RolloutState state) => state is { IsHeldByGate: true, Rejected.Keys.Count: > 0 }
         ? $"Revert or correct the change in '{RolloutNames.Next(name)}', which ends the hold. "
@@ -69,7 +72,7 @@ internal static class RolloutWords
         : AdviceFor(name);
 
     private static string AdviceForCollapse(string name, RolloutState state) => !state.Rejected!.HasCollapsed ? ""
-        : $" If the change is meant to turn those callers away, run 'qs rollout set {name} --strict false' before you resume.";
+        : $" If the change is meant to turn those callers away, run '{RolloutDecisions.CommandToAccept(name, state)}'.";
 
     /// <summary>What ends any hold.</summary>
     public static string AdviceFor(string name) =>

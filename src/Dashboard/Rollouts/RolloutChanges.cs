@@ -58,6 +58,7 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
         var order = new RolloutOrder(kind)
         {
             Step = state.Steps.FirstOrDefault(one => NameOf(one) == step),
+            Overrides = kind == OrderKind.Next ? OverrideKind.Bake : null,
             Listed = kind == OrderKind.DiscardListed ? ParseList(listed) : null,
         };
         var change = new UserChange(by, $"rollout {what}", name, [], order.Listed is { } list ? $"{list.Count} listed keys" : null);

@@ -13,4 +13,7 @@ internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWh
 {
     /// <summary>True if only the strictness of the plan has taken it back.</summary>
     public bool HasCollapsed { get; init; }
+
+    /// <summary>Of all keys of the change, as <see cref="RolloutState.AcceptedDigest"/>. A stored state may lack it.</summary>
+    public int? Digest { get; init; }
 }

@@ -29,6 +29,10 @@ internal sealed record RolloutDoubt(int Ring, DoubtKind Kind, string Text)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasPassed { get; init; }
 
+    /// <summary>True if a person has skipped the bake. The kind is then <see cref="DoubtKind.Unused"/>, which every node can read.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSkip { get; init; }
+
     /// <summary>True if it is evidence of harm, and not only a lack of evidence.</summary>
     [JsonIgnore]
     public bool IsHarm => Kind != DoubtKind.Unused;
@@ -36,11 +40,18 @@ internal sealed record RolloutDoubt(int Ring, DoubtKind Kind, string Text)
     public static RolloutDoubt WithoutRequests(int ring) =>
         new(ring, DoubtKind.Unused, $"no request has tested the change in ring {ring}");
 
+    /// <param name="waiting">What the ring waited for, or null.</param>
+    public static RolloutDoubt Skipped(int ring, string? waiting) =>
+        new(ring, DoubtKind.Unused, $"the bake of ring {ring} was skipped{(waiting is null ? "" : $", while it waited for {waiting}")}")
+        {
+            IsSkip = true, HasPassed = true,
+        };
+
     public bool IsAbout(string? application, string? operation) => IsHarm && Application == application && Operation == operation;
 
     /// <summary>The doubt without any name of a key or an application, for the reader of a prefix.</summary>
-    public RolloutDoubt Outline() =>
-        new(Ring, Kind, IsHarm ? $"an application did worse in ring {Ring}" : $"the change was not in use in ring {Ring}")
+    public RolloutDoubt Outline() => IsSkip ? Skipped(Ring, null)
+        : new(Ring, Kind, IsHarm ? $"an application did worse in ring {Ring}" : $"the change was not in use in ring {Ring}")
         {
             HasPassed = HasPassed,
         };

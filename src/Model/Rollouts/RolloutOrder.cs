@@ -10,7 +10,7 @@ internal enum OrderKind
     Off,
     Abort,
 
-    /// <summary>Skips the gate of the present ring.</summary>
+    /// <summary>Lets the change leave the present ring. Without an <see cref="OverrideKind"/>, it only approves the change.</summary>
     Next,
     Resume,
     Discard,
@@ -18,6 +18,22 @@ internal enum OrderKind
 
     /// <summary>Discards a held change if exactly the listed keys are pending.</summary>
     DiscardListed,
+}
+
+/// <summary>
+/// What a person sets aside with an order. It is stored by name. It is not an <see cref="OrderKind"/>, so that all members of a hub
+/// can read the order during an upgrade.
+/// </summary>
+internal enum OverrideKind
+{
+    /// <summary>With <see cref="OrderKind.Next"/>: the rest of the bake, and all that the ring waits for.</summary>
+    Bake,
+
+    /// <summary>With <see cref="OrderKind.Next"/>: the doubts for which a ring waits after its bake.</summary>
+    Doubts,
+
+    /// <summary>With <see cref="OrderKind.Resume"/>: any collapse that the held or the running change causes.</summary>
+    Collapse,
 }
 
 /// <summary>What a node can still store before it refuses new data.</summary>
@@ -34,8 +50,10 @@ internal sealed record RolloutOrder(OrderKind Kind)
     /// <summary>Of <see cref="OrderKind.Push"/>.</summary>
     public IReadOnlyList<PushedKey>? Keys { get; init; }
 
-    /// <summary>Of <see cref="OrderKind.Next"/>: the step whose gate is meant, so that a late order does not skip another one.</summary>
+    /// <summary>The step of the running rollout that the sender has seen, so that a late order does not pass another one.</summary>
     public RingStep? Step { get; init; }
+
+    public OverrideKind? Overrides { get; init; }
 
     /// <summary>Of <see cref="OrderKind.Next"/>: starts a change that is held because of its size.</summary>
     public bool InParts { get; init; }
@@ -43,7 +61,7 @@ internal sealed record RolloutOrder(OrderKind Kind)
     /// <summary>Of <see cref="OrderKind.Set"/>: the fullest node that would get the copies, if the sender knows it.</summary>
     public NodeSpace? Space { get; init; }
 
-    /// <summary>Of <see cref="OrderKind.DiscardListed"/>.</summary>
+    /// <summary>Of <see cref="OrderKind.DiscardListed"/>, and optional for <see cref="OrderKind.Resume"/>.</summary>
     public PendingList? Listed { get; init; }
 
     /// <summary>In which it was sent, so that a restored hub does not carry it out again. A stored order may have none.</summary>

@@ -86,7 +86,7 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 
     /// <summary>
     /// True if a collapse takes a change back, and other evidence of harm makes it wait for an order. In an order, null keeps the present
-    /// value.
+    /// value, and makes a new plan strict. A stored plan without a value becomes strict at feature level 10.
     /// </summary>
     public bool? IsStrict { get; init; }
 
@@ -166,6 +166,11 @@ internal sealed record RingStep(long Began, long Revision);
 /// <summary>The revisions <c>[Start, End)</c>.</summary>
 internal sealed record DiscardedWrites(long Start, long End);
 
+/// <summary>The values that a rollout has replaced in the stable copy.</summary>
+/// <param name="At">The log time, in milliseconds, at which it passed its last ring.</param>
+/// <param name="Digests">One for each key with its former value, or one for all keys of a large change.</param>
+internal sealed record ReplacedValues(long At, int[] Digests);
+
 /// <summary>Keys that go to all rings at once.</summary>
 /// <param name="Began">The last revision before any of them was copied.</param>
 internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long Began);
@@ -230,6 +235,16 @@ internal sealed record RolloutState
     /// <summary>What the gate has taken back. Null for any other hold.</summary>
     public RejectedChange? Rejected { get; init; }
 
+    /// <summary>Identifies the keys and values of a change whose collapse a person has accepted. Null if there is no such change.</summary>
+    public int? AcceptedDigest { get; init; }
+
+    /// <summary>Of the latest rollouts that have passed all rings, the newest first. Null if there is none.</summary>
+    public IReadOnlyList<ReplacedValues>? Replaced { get; init; }
+
+    /// <summary>The log time of the latest push, or of the latest return to values that were served before. 0 if there was none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long IntervenedAt { get; init; }
+
     /// <summary>How often writers have made the rollout start again; see <see cref="Rewrites"/>.</summary>
     public Dictionary<string, int>? Restarts { get; init; }
 
@@ -280,6 +295,10 @@ internal sealed record RolloutState
     [JsonIgnore]
     public int Ring => Steps.Count;
 
+    /// <summary>The number by which a person names the change that is running or was taken back. Null if no ring has had one.</summary>
+    [JsonIgnore]
+    public long? Change => Steps is [{ Revision: > 0 }, ..] || (Phase == RolloutPhase.Held && Source > Finished) ? Source : null;
+
     /// <summary>True if a revert ends the hold. If a stored state lacks <see cref="Rejected"/>, only the reason shows that.</summary>
     [JsonIgnore]
     public bool IsHeldByGate => Reason is not null && (Rejected is not null || KnownTexts.IsHoldOfGate(Reason));
@@ -291,6 +310,10 @@ internal sealed record RolloutState
     /// <summary>True while a ring keeps a change with evidence of harm, until a person lets it pass or takes it back.</summary>
     [JsonIgnore]
     public bool AwaitsDecision => Phase == RolloutPhase.Baking && Waiting == RolloutPlan.Decision;
+
+    /// <summary>True while a ring that has passed its bake keeps the change until a person approves it.</summary>
+    [JsonIgnore]
+    public bool AwaitsApproval => Phase == RolloutPhase.Baking && Waiting == RolloutPlan.Approval;
 
     /// <summary>The worst doubt that no ring has passed with, or null.</summary>
     [JsonIgnore]

@@ -22,13 +22,17 @@ internal static class ListedDiscard
             return $"Nothing was discarded, because keyspace '{name}' is no longer held.";
         }
 
-        return facts.Order!.Listed is { Count: >= 0 and <= PendingList.MaxKeys } listed && Matches(name, facts, listed)
-            ? null
-            : "Nothing was discarded, because a pending key has changed or is not in the list.";
+        return Matches(name, facts) ? null : "Nothing was discarded, because a pending key has changed or is not in the list.";
     }
 
-    private static bool Matches(string name, RolloutFacts facts, PendingList listed)
+    /// <summary>True if the order lists exactly the keys that are pending.</summary>
+    public static bool Matches(string name, RolloutFacts facts)
     {
+        if (facts.Order!.Listed is not { Count: >= 0 and <= PendingList.MaxKeys } listed)
+        {
+            return false;
+        }
+
         var (copies, next) = (facts.Copies, RolloutNames.Next(name));
         var pending = copies.Compare(next, name, listed.Count + 1).Select(key => (Key: key, Revision: facts.WrittenAt(key))).ToList();
 

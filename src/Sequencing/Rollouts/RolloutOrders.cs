@@ -21,7 +21,7 @@ internal static class RolloutOrders
             Required = plan.Required ?? present?.Required, Ignored = plan.Ignored ?? present?.Ignored,
             Reporters = plan.Reporters ?? present?.Reporters, ApprovedRing = plan.ApprovedRing ?? present?.ApprovedRing,
             RingBakes = plan.RingBakes ?? present?.RingBakes, IsFrozen = plan.IsFrozen ?? present?.IsFrozen,
-            IsStrict = plan.IsStrict ?? present?.IsStrict,
+            IsStrict = plan.IsStrict ?? (present is null ? true : present.IsStrict),
         };
     }
 
@@ -41,16 +41,28 @@ internal static class RolloutOrders
                 $"No rollout of '{name}' is running. {Undo(name)}",
             { Kind: OrderKind.DiscardListed } => ListedDiscard.RefusalOf(name, facts),
             { Kind: OrderKind.Off } when state.Ring > 0 => Running(name),
-            { Kind: OrderKind.Next } when state.Plan!.IsFrozen == true =>
-                $"Keyspace '{name}' is frozen. Run 'qs rollout set {name} --freeze false' first.",
-            { Kind: OrderKind.Next, InParts: true } when state.Phase == RolloutPhase.Held => null,
-            { Kind: OrderKind.Next } when state.Phase == RolloutPhase.Held => $"Keyspace '{name}' is held. Run 'qs rollout resume {name}' first.",
-            { Kind: OrderKind.Next } when state.Phase != RolloutPhase.Baking => $"No rollout of '{name}' is running.",
-            { Kind: OrderKind.Next, Step: var step } when step != state.Steps[^1] => $"The rollout has moved on, and is in ring {state.Ring} now.",
+            { Kind: OrderKind.Next } => RolloutDecisions.RefusalOf(name, state, facts.Order),
+            { Kind: OrderKind.Resume } => RolloutDecisions.RefusalOf(name, state, facts.Order) ?? RefusalOfResume(name, facts),
             { Kind: OrderKind.Push, Keys: var keys } when !AreValid(keys) => $"Name 1 to {RolloutOrder.MaxPushedKeys} different keys.",
             { Kind: var kind } => Enum.IsDefined(kind) ? null : "The hub does not know the order.",
         };
     }
+
+    /// <summary>The digest of the change that the next rollout would have.</summary>
+    public static int PendingDigestOf(string name, IStagedCopies copies) =>
+        ChangeDigests.Of(copies, RolloutNames.Next(name), copies.Compare(RolloutNames.Next(name), name, RunningChange.MaxKeys));
+
+    private static string? RefusalOfResume(string name, RolloutFacts facts) => (facts.Order!, facts.State) switch
+    {
+        ({ Listed: not null }, { Phase: not RolloutPhase.Held }) => $"Nothing was resumed, because keyspace '{name}' is no longer held.",
+        ({ Listed: not null }, _) =>
+            ListedDiscard.Matches(name, facts) ? null : "Nothing was resumed, because a pending key has changed or is not in the list.",
+        ({ Overrides: OverrideKind.Collapse }, { Phase: RolloutPhase.Held, Rejected.Digest: { } digest })
+            when digest != PendingDigestOf(name, facts.Copies) =>
+            $"Nothing was accepted, because writers have changed '{RolloutNames.Next(name)}' since the collapse. Check 'qs rollout diff "
+            + $"{name}', and run 'qs rollout resume {name}'. When ring 1 has the change, run 'qs rollout accept {name}' again.",
+        _ => null,
+    };
 
     /// <summary>No order waits for the end of a long copy: it would keep a kill switch waiting too.</summary>
     private static string? RefusalOfBusy(string name, RolloutState state, OrderKind kind) => (state.Phase, kind) switch

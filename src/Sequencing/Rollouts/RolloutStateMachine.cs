@@ -78,8 +78,8 @@ internal sealed class RolloutStateMachine(string name)
             ChangeOf(facts).RememberValues(facts);
         }
 
-        var isSkipped = (state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, OrderKind.Next);
-        if (isSkipped && ChangeOf(facts).IsCorrected(facts, isExact: true))
+        var isDecided = state.Phase == RolloutPhase.Baking && facts.Order is { Kind: OrderKind.Next } or { Overrides: not null };
+        if (isDecided && ChangeOf(facts).IsCorrected(facts, isExact: true))
         {
             return Restart(facts) with { Order = facts.OrderRevision, Refusal = RolloutOrders.Corrected };
         }
@@ -88,6 +88,11 @@ internal sealed class RolloutStateMachine(string name)
         {
             var taken = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.RefusalOf(name, facts) };
             return taken.Refusal is null ? Obey(facts with { State = taken }) : taken;
+        }
+
+        if (state is { IsSettled: true, Plan.IsStrict: null } && facts.FeatureLevel >= FeatureLevels.StrictPlans)
+        {
+            return state with { Plan = state.Plan with { IsStrict = true } };
         }
 
         return state.Phase switch
@@ -110,7 +115,7 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>The operator may have restored the hub to undo exactly what was about to happen, so nothing goes on by itself.</summary>
     private RolloutState Restore(RolloutFacts facts)
     {
-        var state = facts.State with { Push = null, Baselines = [], Operations = null, Doubts = null, Cause = null };
+        var state = facts.State with { Push = null, Baselines = [], Operations = null, Doubts = null, Cause = null, AcceptedDigest = null };
         if (facts.OrderRevision != 0 && facts.Order?.History != facts.History)
         {
             state = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.Outdated };
@@ -141,17 +146,57 @@ internal sealed class RolloutStateMachine(string name)
             OrderKind.Abort when state.Phase == RolloutPhase.Idle =>
                 Abort(facts, "it was aborted before any ring had the latest writes"),
             OrderKind.Abort when state.Phase != RolloutPhase.Held || state.IsHeldByGate => Abort(facts, "it was aborted by an operator"),
-            OrderKind.Next when state.Phase == RolloutPhase.Baking => Advance(facts),
+            OrderKind.Next when state.Phase == RolloutPhase.Baking => LetPass(facts),
+            OrderKind.Resume when state.Phase == RolloutPhase.Baking && order.Overrides == OverrideKind.Collapse => AcceptCollapse(facts),
             OrderKind.Next or OrderKind.Resume when state.Phase == RolloutPhase.Held =>
                 RolloutHold.Release(state, facts.Now, isRepeated: false) with
                 {
                     Phase = RolloutPhase.Idle, InParts = order.InParts, Restarts = null,
+                    AcceptedDigest = order.Overrides == OverrideKind.Collapse ? RolloutOrders.PendingDigestOf(name, facts.Copies) : null,
                 },
             OrderKind.Discard or OrderKind.DiscardListed => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
-            OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision) },
+            OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision), IntervenedAt = facts.Now },
             _ => state,
         };
     }
+
+    /// <summary>Whatever the person has set aside stays in the result as a doubt.</summary>
+    private RolloutState LetPass(RolloutFacts facts)
+    {
+        var state = facts.State;
+        if (facts.Order!.Overrides == OverrideKind.Doubts && state.OpenDoubt?.Kind == DoubtKind.Collapsed)
+        {
+            // The same change may turn away the callers of other operations in the next ring.
+            return Advance(facts with { State = state with { AcceptedDigest = ChangeOf(facts).DigestOf(facts.Copies) } });
+        }
+
+        if (state.AwaitsApproval || state.AwaitsDecision)
+        {
+            return Advance(facts);
+        }
+
+        var failing = (GateOf(facts).DescribeOperations() ?? state.Operations ?? []).Where(one => one.Verdict > OperationVerdict.Usual)
+            .Select(one => new RolloutDoubt(one.Ring, DoubtKind.Failing, one.Describe())
+            {
+                Application = one.Application, Operation = one.Operation, HasPassed = true,
+            })
+            .Where(one => !state.HasPassedWith(one) && !GateOf(facts).OpenDoubts.Any(open => open.IsAbout(one.Application, one.Operation)));
+        return Advance(facts with
+        {
+            State = state with { Doubts = [.. state.Doubts ?? [], .. failing, RolloutDoubt.Skipped(state.Ring, state.Waiting)] },
+        });
+    }
+
+    /// <summary>The bake begins again, because its gate has the strictness from before.</summary>
+    private RolloutState AcceptCollapse(RolloutFacts facts)
+    {
+        _gate = MayTurnAway(facts) ? _gate : null;
+        return facts.State with { AcceptedDigest = ChangeOf(facts).DigestOf(facts.Copies) };
+    }
+
+    /// <summary>True if the running change is not stopped for the callers that it turns away.</summary>
+    private bool MayTurnAway(RolloutFacts facts) =>
+        ChangeOf(facts).GoesBack || (facts.State.AcceptedDigest is { } accepted && accepted == ChangeOf(facts).DigestOf(facts.Copies));
 
     private RolloutState Abort(RolloutFacts facts, string reason) =>
         TakeBack(facts, reason) with { Cause = new(facts.State.Cause?.Ring ?? facts.State.Ring) { AbortOrder = facts.OrderRevision } };
@@ -215,7 +260,7 @@ internal sealed class RolloutStateMachine(string name)
 
         _correctedAt = null;
         var doubts = RolloutDoubts.Gather(state, _gate!.OpenDoubts);
-        reason ??= outcome == RolloutGate.Outcome.Advance ? AwaitedDecision(state, doubts) : null;
+        reason ??= outcome == RolloutGate.Outcome.Advance ? AwaitedDecision(facts, doubts) : null;
         _gate.AwaitedDoubts = reason == RolloutPlan.Decision ? doubts! : _gate.AwaitedDoubts;
         if (outcome == RolloutGate.Outcome.Advance && reason is null && KnowsNextRing(facts))
         {
@@ -248,12 +293,19 @@ internal sealed class RolloutStateMachine(string name)
     }
 
     /// <summary>What a ring that has passed its bake needs from an operator, or null.</summary>
-    private static string? AwaitedDecision(RolloutState state, List<RolloutDoubt>? doubts) => state.Plan! switch
+    private string? AwaitedDecision(RolloutFacts facts, List<RolloutDoubt>? doubts)
     {
-        { IsFrozen: true } => "the end of the freeze",
-        { IsStrict: true } when doubts?.Exists(one => one is { IsHarm: true, HasPassed: false }) == true => RolloutPlan.Decision,
-        var plan => plan.ApprovedRing == state.Ring ? RolloutPlan.Approval : null,
-    };
+        bool IsOfFailures(RolloutDoubt doubt) => _gate!.DescribeOperations()?
+            .Exists(one => doubt.IsAbout(one.Application, one.Operation) && one.WithChange.FailureRate() > 0.5) == true;
+        bool NeedsDecision(RolloutDoubt doubt) => doubt is { IsHarm: true, HasPassed: false } && (!MayTurnAway(facts) || IsOfFailures(doubt));
+
+        return facts.State.Plan! switch
+        {
+            { IsFrozen: true } => "the end of the freeze",
+            { IsStrict: true } when doubts?.Exists(NeedsDecision) == true => RolloutPlan.Decision,
+            var plan => plan.ApprovedRing == facts.State.Ring ? RolloutPlan.Approval : null,
+        };
+    }
 
     private RolloutState Advance(RolloutFacts facts)
     {
@@ -270,8 +322,13 @@ internal sealed class RolloutStateMachine(string name)
         if (ring > state.Plan!.Rings.Count)
         {
             _census.ForgetPaces();
-            var restarts = Rewrites.Keep(state, ChangeOf(facts).Rewritten);
-            return state with { Phase = RolloutPhase.Finishing, Waiting = null, Restarts = restarts, Operations = GateOf(facts).DescribeOperations() };
+            var change = ChangeOf(facts);
+            return state with
+            {
+                Phase = RolloutPhase.Finishing, Waiting = null, Restarts = Rewrites.Keep(state, change.Rewritten),
+                Operations = GateOf(facts).DescribeOperations(), AcceptedDigest = null, Replaced = change.Remember(facts),
+                IntervenedAt = Math.Max(state.IntervenedAt, change.GoesBack ? state.Steps[^1].Began : 0),
+            };
         }
 
         // Before the first ring has it, the change is not known.
@@ -290,7 +347,8 @@ internal sealed class RolloutStateMachine(string name)
     {
         var gate = GateOf(facts);
         var unused = UnusedChange.Find(name, facts, ChangeOf(facts), hasRequests, gate.HasOnlyClientErrors);
-        return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused))?.ConvertAll(one => one with { HasPassed = true });
+        return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused))
+            ?.ConvertAll(one => one with { HasPassed = true });
     }
 
     /// <summary>A kept baseline may be days old, and traffic changes within hours.</summary>
@@ -321,7 +379,7 @@ internal sealed class RolloutStateMachine(string name)
         var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null }));
         return state with
         {
-            Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null,
+            Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null, AcceptedDigest = null,
             Baselines = [.. kept.TakeWhile(one => (bytes += one.SizeBytes()) <= MaxKeptBytes)],
             FailedStarts = gate?.FailedStarts ?? state.FailedStarts,
             Operations = gate?.DescribeOperations() ?? state.Operations, RingsWithoutRequests = null, Doubts = null,
@@ -339,7 +397,8 @@ internal sealed class RolloutStateMachine(string name)
     {
         if (_gate?.Step != facts.State.Steps[^1])
         {
-            (_gate, _notedAt) = (new(name, facts.State, ChangeOf(facts).HasKeyWith), facts.Now);
+            var state = MayTurnAway(facts) ? facts.State with { Plan = facts.State.Plan! with { IsStrict = false } } : facts.State;
+            (_gate, _notedAt) = (new(name, state, ChangeOf(facts).HasKeyWith), facts.Now);
         }
 
         return _gate!;

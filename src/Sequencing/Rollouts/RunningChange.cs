@@ -6,7 +6,9 @@ namespace Quicksilver.Sequencing;
 /// <summary>The keys in which the first ring differs from the stable copy, and what writers have done to them since.</summary>
 internal sealed class RunningChange
 {
-    private const int MaxKeys = 100_000, MaxRejectedKeys = 1_000, MaxRejectedBytes = 64 * 1024;
+    public const int MaxKeys = 100_000;
+
+    private const int MaxRejectedKeys = 1_000, MaxRejectedBytes = 64 * 1024;
 
     /// <summary>Between two comparisons while writers are busy, unless the rollout is about to advance.</summary>
     private const long CompareMilliseconds = 1_000;
@@ -15,6 +17,7 @@ internal sealed class RunningChange
     private readonly List<Key> _keys;
     private readonly Dictionary<string, bool> _prefixes = [];
     private (long Sequence, long Order, long At) _compared;
+    private int? _digest;
 
     /// <summary>The values that still baked after an order. Null for a large change.</summary>
     private (long Order, List<(Key Key, ulong Hash)>? Values) _baking;
@@ -23,9 +26,13 @@ internal sealed class RunningChange
     {
         (_name, First, _compared) = (name, facts.State.Steps[0], (facts.State.NextSequence, facts.State.Order, 0));
         _keys = [.. facts.Copies.Compare(RolloutNames.Ring(name, 1), name, MaxKeys)];
+        GoesBack = ChangeDigests.WereServed(facts, RolloutNames.Ring(name, 1), _keys);
     }
 
     public RingStep First { get; }
+
+    /// <summary>True if it only restores values that were served before, as an undo or a revert does.</summary>
+    public bool GoesBack { get; }
 
     /// <summary>Of the keys that writers have changed again, as of the last <see cref="IsCorrected"/>.</summary>
     public List<Rewrite> Rewritten { get; private set; } = [];
@@ -37,6 +44,15 @@ internal sealed class RunningChange
 
     /// <param name="prefixes">None stands for all keys.</param>
     public bool HasKeyWith(string[] prefixes) => prefixes.Length == 0 || _keys.Count == MaxKeys || Array.Exists(prefixes, HasKeyWith);
+
+    public int DigestOf(IStagedCopies copies) => _digest ??= ChangeDigests.Of(copies, RolloutNames.Ring(_name, 1), _keys);
+
+    /// <summary>
+    /// To be called before the stable copy gets the change. The values that an undo replaces are not remembered, so their return is
+    /// judged as a new change.
+    /// </summary>
+    public IReadOnlyList<ReplacedValues>? Remember(RolloutFacts facts) =>
+        GoesBack ? facts.State.Replaced : ChangeDigests.Remember(facts, _name, [.. Baking(facts.Copies)]);
 
     public bool Has(Key key) => _keys.BinarySearch(key) >= 0;
 
@@ -50,8 +66,7 @@ internal sealed class RunningChange
         if (_keys.Count <= MaxRejectedKeys && (_baking.Values is null || _baking.Order != facts.State.Order))
         {
             var ring = RolloutNames.Ring(_name, 1);
-            var baking = _keys.Where(key => facts.Copies.Differs(ring, _name, key));
-            _baking = (facts.State.Order, [.. baking.Select(key => (key, facts.Copies.HashOf(ring, key)))]);
+            _baking = (facts.State.Order, [.. Baking(facts.Copies).Select(key => (key, facts.Copies.HashOf(ring, key)))]);
         }
     }
 
@@ -80,22 +95,31 @@ internal sealed class RunningChange
     {
         var prefixes = failed.SelectMany(one => one.Prefixes.DefaultIfEmpty("")).Distinct().Select(Encoding.UTF8.GetBytes).ToList();
         var (ring, bytes) = (RolloutNames.Ring(_name, 1), 0);
-        var changed = _keys.FindAll(key => copies.Differs(ring, _name, key));
+        var changed = Baking(copies).ToList();
         var read = changed.FindAll(key => prefixes.Exists(prefix => key.Span.StartsWith(prefix))) is [_, ..] some ? some : changed;
         var listed = read.Where(key => copies.HashOf(ring, key) != copies.HashOf(_name, key))
             .Take(MaxRejectedKeys).TakeWhile(key => (bytes += key.Span.Length) <= MaxRejectedBytes)
             .Select(key => new RejectedKey(key.Span.ToArray(), ContentHash.Shorten(copies.HashOf(ring, key)))).ToList();
-        return new(listed, listed.Count == read.Count && _keys.Count < MaxKeys, read.Count < changed.Count);
+        return new(listed, listed.Count == read.Count && _keys.Count < MaxKeys, read.Count < changed.Count)
+        {
+            Digest = ChangeDigests.Of(copies, ring, changed),
+        };
     }
 
-    /// <summary>Without the keys that were pushed meanwhile.</summary>
+    /// <summary>The keys that were not pushed meanwhile.</summary>
+    private IEnumerable<Key> Baking(IStagedCopies copies)
+    {
+        var ring = RolloutNames.Ring(_name, 1);
+        return _keys.Where(key => copies.Differs(ring, _name, key));
+    }
+
     private IEnumerable<Rewrite> Compare(IStagedCopies copies)
     {
         var (ring, writers) = (RolloutNames.Ring(_name, 1), RolloutNames.Next(_name));
         RewriteKind KindOf(Key key) => !copies.Differs(writers, ring, key) ? RewriteKind.None
             : copies.Differs(writers, _name, key) ? RewriteKind.Replaced
             : copies.HashOf(_name, key) == ContentHash.Absent ? RewriteKind.Removed : RewriteKind.Reverted;
-        return _keys.Where(key => copies.Differs(ring, _name, key)).Select(key => new Rewrite(key, KindOf(key)));
+        return Baking(copies).Select(key => new Rewrite(key, KindOf(key)));
     }
 
     private bool HasKeyWith(string prefix)

@@ -233,7 +233,7 @@ public sealed class StagedUndoTests(LiveNode node) : KeyspaceStory(node)
     {
         await BakeAsync();
         await QsAsync("rollout set KS --freeze false");
-        await QsAsync("rollout next KS");
+        await QsAsync("rollout next KS --skip-bake");
         await QsAsync("rollout set KS --freeze");
     }
 

@@ -263,7 +263,7 @@ public sealed class ListLimitTests : IAsyncDisposable
                     await rings[ring].ReachAsync(ring <= reached ? version : version - 1);
                 }
 
-                await (reached < 2 ? _operator.QsAsync($"rollout next {Staged}") : Task.CompletedTask);
+                await (reached < 2 ? _operator.QsAsync($"rollout next {Staged} --skip-bake") : Task.CompletedTask);
             }
         }
 

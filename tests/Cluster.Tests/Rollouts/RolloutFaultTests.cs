@@ -46,8 +46,8 @@ public sealed class RolloutFaultTests : IAsyncDisposable
         Copy[] copies = [await FollowAsync("eu-0"), await FollowAsync("us-0"), await FollowAsync()];
 
         await KillInAsync("Copying 1", "Baking 1", () => WriteAsync($"{Routes}.next", 1));
-        await KillInAsync("Copying 2", "Baking 2", () => OrderAsync("next"));
-        await KillInAsync("Finishing 2", "Idle 0", () => OrderAsync("next"));
+        await KillInAsync("Copying 2", "Baking 2", () => OrderAsync("next", "--skip-bake"));
+        await KillInAsync("Finishing 2", "Idle 0", () => OrderAsync("next", "--skip-bake"));
 
         // The former leader wakes up with the rest of a change that has been taken back.
         var paused = await PauseInAsync("Copying 1", "Baking 1", () => WriteAsync($"{Routes}.next", 2), _ => Task.CompletedTask);

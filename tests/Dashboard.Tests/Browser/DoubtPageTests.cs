@@ -28,8 +28,9 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
 
         // The counts of a node are used only when it has run for half a minute, so each change waits for an approval meanwhile.
         await QsAsync("put shop.next banner hello");
-        await ReachAsync(state => state.Operations is not null);
-        await QsAsync("rollout next shop");
+        await ReachAsync(state => state is { Operations: not null, AwaitsApproval: true });
+        var change = JsonNode.Parse((await QsAsync("rollout status shop --json")).Output)!["change"];
+        await QsAsync($"rollout next shop --change {change}");
         var clean = await QsAsync("rollout wait shop --json");
         Assert.Equal("passed", (string?)JsonNode.Parse(clean.Output)!["result"]);
         Assert.DoesNotContain("doubt", clean.Errors, StringComparison.Ordinal);
@@ -38,7 +39,7 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
         await ReachAsync(state => state.Phase == RolloutPhase.Baking);
         _isRefusing = true;
         await ReachAsync(state => state.AwaitsDecision);
-        Assert.Matches("fails nearly always(?s:.*)run 'qs rollout next shop'", (await QsAsync("rollout status shop")).Output);
+        Assert.Matches("fails nearly always(?s:.*)run 'qs rollout accept shop --change ", (await QsAsync("rollout status shop")).Output);
         Assert.Contains("A change of keyspace 'shop' waits for a decision", (await QsAsync("status")).Errors, StringComparison.Ordinal);
 
         await using var site = await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true, new StagedView(["eu", "us"]));

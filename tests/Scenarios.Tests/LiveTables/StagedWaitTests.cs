@@ -36,9 +36,9 @@ public sealed class StagedWaitTests(StagedReaders readers) : IClassFixture<Stage
     public async ValueTask DisposeAsync() => await Task.WhenAll(_tables.Values.Select(table => table.DisposeAsync().AsTask()));
 
     [Theory]
-    [InlineData("put", "rollout next NAME", "^a/k=2$")]
-    [InlineData("delete", "rollout next NAME", "^$")]
-    [InlineData("prefix", "rollout next NAME", "^a/new=2$")]
+    [InlineData("put", "rollout next NAME --skip-bake", "^a/k=2$")]
+    [InlineData("delete", "rollout next NAME --skip-bake", "^$")]
+    [InlineData("prefix", "rollout next NAME --skip-bake", "^a/new=2$")]
     [InlineData("put", "rollout push NAME a/k", "^a/k=2$")]
     [InlineData("put", "rollout discard NAME", Discarded)]
     [InlineData("put", "put NAME.next a/k 1", Discarded)]
@@ -219,7 +219,7 @@ public sealed class StagedWaitTests(StagedReaders readers) : IClassFixture<Stage
         foreach (var ring in rings)
         {
             await BakesAsync(ring);
-            await readers.RunAsync($"rollout next {_name}");
+            await readers.RunAsync($"rollout next {_name} --skip-bake");
         }
     }
 

@@ -39,7 +39,7 @@ public sealed class RolloutOutcomeTests(RolloutOutcomeTests.Hub hub) : IClassFix
         var wrong = await ApplyAsync(name, "wrong");
         await ReachAsync(name, state => state.Phase == RolloutPhase.Baking);
         await ApplyAsync(name, wanted);
-        await hub.Cluster.QsAsync("hub", "rollout", "next", name);
+        await hub.Cluster.QsAsync("hub", "rollout", "next", name, "--skip-bake");
         Assert.NotEqual("wrong\n", (await QsAsync($"get {name}.ring2 mode")).Output);
         await Eventually.TrueAsync(async () => (await QsAsync($"get {name} mode")).Output == $"{wanted}\n", "the first ring", Stop);
         await QsAsync($"rollout wait {name} --revision {wrong}", ExitCodes.ConditionFailed);

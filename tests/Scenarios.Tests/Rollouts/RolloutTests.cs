@@ -75,7 +75,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             Assert.Equal(ring == 1, embedded.Keyspace("routes").TryGet("gone/1"u8, new ArrayBufferWriter<byte>()));
             Assert.Contains("old", await QsAsync("get", "routes.stable", "checkout"), StringComparison.Ordinal);
             Assert.False(waiting.IsCompleted);
-            await QsAsync("rollout", "next", "routes");
+            await QsAsync("rollout", "next", "routes", "--skip-bake");
         }
 
         Assert.Equal(ExitCodes.Ok, (await waiting).ExitCode);
@@ -100,7 +100,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await using var client = Cluster.Connect("hub");
         var bad = (await client.Keyspace("shop.next").PutAsync("price", "-1", cancellation: Stop)).Revision;
         await BakingAsync("shop", 1);
-        await QsAsync("rollout", "next", "shop");
+        await QsAsync("rollout", "next", "shop", "--skip-bake");
         await QsAsync("put", "shop.next", "open", "no");
         await QsAsync("rollout", "push", "shop", "open");
         Assert.Equal("-1 -1 10 10", await CopiesAsync("shop", "price"));
@@ -161,7 +161,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
 
         for (var ring = 1; ring <= Regions.Length; ring++)
         {
-            await QsAsync("rollout", "next", "kill");
+            await QsAsync("rollout", "next", "kill", "--skip-bake");
         }
 
         Assert.Equal("1 1 1 1", await CopiesAsync("kill", "other"));
@@ -182,7 +182,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             ["rollout", "wait", "two", "--gateway", Cluster.Gateway("hub"), "--timeout", "60"], Stream.Null, errors);
         await errors.Written.WaitAsync(Eventually.Deadline, Stop);
         await QsAsync("put", "two.next", "b", "second");
-        await QsAsync("rollout", "next", "two");
+        await QsAsync("rollout", "next", "two", "--skip-bake");
         Assert.Equal(ExitCodes.Ok, await waiting.WaitAsync(Eventually.Deadline, Stop));
         Assert.Equal("first\n", await QsAsync("get", "two.stable", "a"));
         Assert.Equal("create b\n", await QsAsync("rollout", "diff", "two", "--keys-only"));
@@ -233,7 +233,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await QsAsync("rollout", "set", "rules", "--ring", "eu", "--timed", "--bake", "0", "--quiet", "0");
         await QsAsync("rollout", "next", "rules", "--in-parts");
         await BakingAsync("rules", 1, orDone: true);
-        await Cluster.QsAsync("hub", "rollout", "next", "rules");
+        await Cluster.QsAsync("hub", "rollout", "next", "rules", "--skip-bake");
         await QsAsync("rollout", "wait", "rules");
         await QsAsync("rollout", "off", "rules");
 

@@ -34,7 +34,7 @@ public sealed class ShardedRolloutTests
 
         var (backup, restored) = (sharded.PathOf("backup"), sharded.PathOf("restored"));
         await QsAsync($"backup {backup}");
-        await QsAsync($"rollout next {Routes}");
+        await QsAsync($"rollout next {Routes} --skip-bake");
         await ExpectAsync("second", "second", "first");
 
         await cluster.StopAsync("hub");
@@ -48,8 +48,8 @@ public sealed class ShardedRolloutTests
 
         await QsAsync($"rollout resume {Routes}");
         await ReachAsync(RolloutPhase.Baking);
-        await QsAsync($"rollout next {Routes}");
-        await QsAsync($"rollout next {Routes}");
+        await QsAsync($"rollout next {Routes} --skip-bake");
+        await QsAsync($"rollout next {Routes} --skip-bake");
         await ExpectAsync("second", "second", "second");
         await sharded.VerifyAsync();
 

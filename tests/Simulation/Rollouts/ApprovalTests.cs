@@ -36,6 +36,16 @@ public sealed class ApprovalTests
         }
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(false, false)]
+    public void A_new_plan_is_strict_unless_it_says_otherwise(bool? isChosen, bool isStrict)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan with { IsStrict = isChosen } });
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        Assert.Equal(isStrict, _hub.State.Plan!.IsStrict);
+    }
+
     [Fact]
     public void A_ring_bakes_for_its_own_time()
     {

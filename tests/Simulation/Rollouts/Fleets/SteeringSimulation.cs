@@ -61,6 +61,7 @@ internal sealed class SteeringSimulation(int seed, TextWriter? story = null)
         {
             Plan = new([.. Enumerable.Repeat("-", _random.Next(1, 4))], TimeSpan.FromSeconds(10), IsTimed: true) { Quiet = default },
             Keys = [new(Key.From(Switch).Span.ToArray(), 1)], Step = before.Ring > 0 ? before.Steps[^1] : null,
+            Overrides = kind == OrderKind.Next ? OverrideKind.Bake : null,
         });
         var (sent, first) = (_hub.Store.OrderRevision, _revisions.Count);
         Tick();

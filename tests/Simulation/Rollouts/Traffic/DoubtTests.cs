@@ -78,7 +78,7 @@ public sealed class DoubtTests
         var run = Run("new and refused", isStrict: true).ChangeLeader().Pass(TimeSpan.FromHours(1));
         Assert.True(run.State is { AwaitsDecision: true, Ring: 1 });
 
-        run.Order(new(OrderKind.Next) { Step = run.State.Steps[^1] }).Pass(TimeSpan.FromMinutes(3));
+        run.Order(RolloutDecisions.Accept(run.State)).Pass(TimeSpan.FromMinutes(3));
 
         Assert.True(run.HasArrived);
         Assert.Equal(DoubtKind.Failing, Assert.Single(run.State.FinishedDoubts!).Kind);
@@ -98,13 +98,12 @@ public sealed class DoubtTests
     public void A_block_list_that_is_meant_passes_and_the_next_change_is_not_blamed_for_it()
     {
         var run = Run("refused", isStrict: true);
-        var plan = run.State.Plan!;
 
-        run.Order(new(OrderKind.Set) { Plan = plan with { IsStrict = false } }).Order(new(OrderKind.Resume)).Pass(TimeSpan.FromMinutes(5));
+        run.Order(RolloutDecisions.Accept(run.State)).Pass(TimeSpan.FromMinutes(5));
         Assert.True(run.HasArrived);
         Assert.Equal(DoubtKind.Collapsed, run.State.FinishedDoubts![0].Kind);
 
-        run.Order(new(OrderKind.Set) { Plan = plan }).ChangeOtherKey();
+        run.ChangeOtherKey();
         Assert.Equal((RolloutPhase.Idle, null), (run.State.Phase, run.State.FinishedDoubts));
     }
 

@@ -57,6 +57,13 @@ internal sealed class TrafficSimulation : TimeProvider
     /// <summary>Stages the keyspace, lets the history pass, and rolls the change out.</summary>
     public TrafficSimulation Run() => Prepare().Repeat();
 
+    /// <summary>As <see cref="Run"/>, but only until the change is written.</summary>
+    public TrafficSimulation Begin()
+    {
+        Prepare()._hub.Write(Key, Changed);
+        return this;
+    }
+
     /// <summary>As <see cref="Run"/>, but a writer replaces the change during its bake by another value with the same effect.</summary>
     public TrafficSimulation RunReplaced(TimeSpan after)
     {
@@ -69,6 +76,9 @@ internal sealed class TrafficSimulation : TimeProvider
 
     /// <summary>Rolls out a value with which the application works as before the change.</summary>
     public TrafficSimulation Correct() => Write(Corrected);
+
+    /// <summary>Rolls out the value from before the change.</summary>
+    public TrafficSimulation Revert() => Write(Old);
 
     /// <summary>Rolls out another key, which does nothing.</summary>
     public TrafficSimulation ChangeOtherKey() => Write(Changed, "banner");
