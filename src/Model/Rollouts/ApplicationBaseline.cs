@@ -24,6 +24,9 @@ internal sealed record ApplicationBaseline(int Ring, string Name, string[] Prefi
     /// <summary>By region and cause: how many instances had a problem. Null if none had.</summary>
     public Dictionary<string, Dictionary<int, int>>? Problems { get; init; }
 
+    /// <summary>True for a short job. No instance of it is expected to run, and <see cref="Problems"/> counts its failed runs.</summary>
+    public bool IsJob { get; init; }
+
     /// <summary>Of the hour before the change, in all regions of the ring. Null if it has reported none.</summary>
     public RequestCount? Requests { get; init; }
 

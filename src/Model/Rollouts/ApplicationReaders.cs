@@ -86,4 +86,12 @@ internal sealed record ApplicationReaders(
     /// <summary>The changed keys that no running instance has read, and those that any knows to be scheduled; or null.</summary>
     [Id(12)]
     public UnusedKey[]? Unused { get; init; }
+
+    /// <summary>True if its instances are short runs, as those of a scheduled job are.</summary>
+    [Id(13)]
+    public bool IsJob { get; init; }
+
+    /// <summary>The time since an instance last ended without a problem; null if none has.</summary>
+    [Id(14)]
+    public TimeSpan? CleanEndAge { get; init; }
 }

@@ -19,6 +19,9 @@ internal static class ApplicationTally
     /// <summary>A reader was last known to be without a problem up to this long before its first report of it.</summary>
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(10);
 
+    /// <summary>An instance that has run for longer is a server.</summary>
+    private static readonly TimeSpan MaxRunOfJob = TimeSpan.FromMinutes(10);
+
     private static readonly int[] Silence = [ReaderTrouble.Silence], NotStarted = [2], Various = [4];
 
     private readonly record struct Trouble(TroubleKind Kind, int[] Causes, TimeSpan Age, Reader Reader);
@@ -63,6 +66,7 @@ internal static class ApplicationTally
         List<Trouble> troubles = [];
         List<UnusedKey[]?> unused = [];
         RequestCount requests = default, recent = default;
+        TimeSpan? cleanEnd = null;
         foreach (var reader in readers)
         {
             var (last, trouble) = (reader.Last, TroubleOf(reader));
@@ -74,12 +78,17 @@ internal static class ApplicationTally
                 troubles.Add(trouble.Value);
             }
 
+            if (reader.Health == ReaderHealth.ShutDown && trouble is null && last.Age < (cleanEnd ?? TimeSpan.MaxValue))
+            {
+                cleanEnd = last.Age;
+            }
+
             if (!last.IsStarting && trouble?.Kind != TroubleKind.FailedStart && reader.StartAge < (start?.StartAge ?? TimeSpan.MaxValue))
             {
                 start = reader.First;
             }
 
-            if (reader.Health is ReaderHealth.Healthy or ReaderHealth.Unhealthy or ReaderHealth.Starting)
+            if (IsAlive(reader))
             {
                 var unknownFor = isUnconfirmed ? trouble!.Value.Age + ReportPeriod : last.Age;
                 (quiet, running) = (unknownFor > quiet ? unknownFor : quiet, running + (last.IsStarting ? 0 : 1));
@@ -98,7 +107,24 @@ internal static class ApplicationTally
         return new(name, principal, prefixes, running, witnesses, revision, quiet, start?.StartAge, troubles is [] ? [] : Group(troubles))
         {
             StartRevision = start?.StartRevision.Value ?? 0, Requests = requests, RecentRequests = recent, Unused = UnusedTally.Of(unused),
+            IsJob = AreRuns(readers), CleanEndAge = cleanEnd,
         };
+    }
+
+    private static bool IsAlive(Reader reader) => reader.Health is ReaderHealth.Healthy or ReaderHealth.Unhealthy or ReaderHealth.Starting;
+
+    /// <summary>A server that was restarted soon after its start differs from a job by outliving its earlier instances.</summary>
+    private static bool AreRuns(IEnumerable<Reader> readers)
+    {
+        static TimeSpan LifeOf(Reader reader) => (reader.StartAge - reader.Last.Age) ?? TimeSpan.MaxValue;
+        if (readers.Any(one => LifeOf(one) > MaxRunOfJob))
+        {
+            return false;
+        }
+
+        var ended = readers.Where(one => !IsAlive(one)).Select(LifeOf).ToList();
+        var alive = readers.Where(IsAlive).Select(LifeOf).ToList();
+        return ended.Count > (alive.Count == 0 ? 0 : 1) && alive.DefaultIfEmpty().Max() <= (2 * ended.Max()) + ReportPeriod;
     }
 
     private static Trouble? TroubleOf(Reader reader)

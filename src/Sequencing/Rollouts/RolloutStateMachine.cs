@@ -347,7 +347,7 @@ internal sealed class RolloutStateMachine(string name)
     {
         var gate = GateOf(facts);
         var unused = UnusedChange.Find(name, facts, ChangeOf(facts), hasRequests, gate.HasOnlyClientErrors);
-        return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused))
+        return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused).Concat(gate.UntestedJobs))
             ?.ConvertAll(one => one with { HasPassed = true });
     }
 

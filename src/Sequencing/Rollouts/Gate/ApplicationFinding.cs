@@ -16,6 +16,9 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
 
     private const long MinTimeToStart = 120_000;
 
+    /// <summary>A job that has failed now and then is blamed on the change when this many runs in a row have failed, at least.</summary>
+    private const int MinFailedRuns = 3;
+
     private int _before, _failed, _unproven, _lingering, _failedStarts;
     private long _startedAt = long.MinValue, _unprovenSince = long.MaxValue, _startingSince = long.MaxValue;
     private long _firstAttempt = long.MaxValue;
@@ -23,6 +26,9 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
     private string _example = "";
 
     public string Name => name;
+
+    /// <summary>True for a short job. The baseline decides that, because a server that crashes again and again looks the same.</summary>
+    public bool IsJob { get; private set; }
 
     public int Running { get; private set; }
 
@@ -93,9 +99,18 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
             _hasStartedWithChange |= group.StartRevision >= step.Revision;
         }
 
-        foreach (var trouble in readers.SelectMany(group => group.Troubles))
+        IsJob = baselines.Any() ? baselines.All(one => one.IsJob) : readers.All(one => one.IsJob);
+        foreach (var (group, trouble) in readers.SelectMany(group => group.Troubles, (group, trouble) => (group, trouble)))
         {
-            Add(trouble, trouble.Causes.Min(cause => old.GetValueOrDefault(cause)), isKept);
+            var excused = trouble.Causes.Min(cause => old.GetValueOrDefault(cause));
+            if (!IsJob || !trouble.HasEnded)
+            {
+                Add(trouble, excused, isKept);
+            }
+            else if (excused == 0 || FailedRunsInARow(group, trouble) >= Math.Max(MinFailedRuns, excused + 1))
+            {
+                Add(trouble, excused: 0, isKept);
+            }
         }
 
         FailedToStartAt ??= region.AsOf - _startingSince > TimeToStart ? _startingSince : null;
@@ -120,6 +135,9 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
 
     /// <summary>Null if no instance is affected, as after a start that has not ended.</summary>
     public FailedReaders? DescribeAffected() => Affected > 0 ? new(name, Affected, Size, _example, region.Region) : null;
+
+    private int FailedRunsInARow(ApplicationReaders job, ReaderTrouble trouble) =>
+        trouble.Ages.Count(age => region.Before(age) >= step.Began && age < (job.CleanEndAge ?? TimeSpan.MaxValue));
 
     /// <param name="excused">How many instances had this problem before the change.</param>
     private void Add(ReaderTrouble trouble, int excused, bool isKept)

@@ -135,7 +135,7 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
         expected.Clear();
         _suspected.Clear();
         _starting.IntersectWith(Findings.Where(finding => finding.IsStarting).Select(finding => finding.Name));
-        foreach (var finding in Findings.Where(finding => finding.Name.Length > 0))
+        foreach (var finding in Findings.Where(finding => finding is { Name.Length: > 0, IsJob: false }))
         {
             // An instance that is starting in the place of another one is expected too.
             var known = finding.Running + finding.Ended;

@@ -43,6 +43,11 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     public bool HasPassed { get; private set; }
 
+    /// <summary>The jobs that have failed with an earlier attempt, and have not run with this one. The ring does not wait for them.</summary>
+    public IEnumerable<string> UntestedJobs => _baselines.Where(all => all.All(one => one is { IsJob: true, IsKept: true }))
+        .Select(all => all.Key)
+        .Except(_regions.Values.SelectMany(region => region.Findings).Where(one => one.HasStartedSince(_step.Began)).Select(one => one.Name));
+
     public void Observe(IReadOnlyList<RegionEvidence> evidence, long now)
     {
         _hasWitness = false;
@@ -96,7 +101,10 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
                 continue;
             }
 
-            var unknown = new ApplicationBaseline(ring, application, _prefixes.GetValueOrDefault(application, []), []);
+            var unknown = new ApplicationBaseline(ring, application, _prefixes.GetValueOrDefault(application, []), [])
+            {
+                IsJob = findings[application].Any(one => one.IsJob),
+            };
             foreach (var baseline in _baselines[application].DefaultIfEmpty(unknown))
             {
                 // Without the instances that have shut down cleanly.
@@ -186,7 +194,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         }
 
         // A region with too many applications counts some of them together, without a name.
-        foreach (var application in _baselines.Where(_ => !seen.Contains("")))
+        foreach (var application in _baselines.Where(all => !seen.Contains("") && !all.All(one => one.IsJob)))
         {
             var isExpected = application.Any(one => one.IsKept) || regions.Exists(region => region.Expected.ContainsKey(application.Key));
             if (isExpected && !seen[application.Key].Any(one => one.Running > 0 || (one.Ended == 0 && one.HasStartedSince(_step.Began))))
@@ -202,7 +210,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         $"{(application.Length == 0 ? "a reader" : $"an instance of {application}")} in ring {ring} to report again";
 
     private static bool IsGone(IEnumerable<ApplicationFinding> application) =>
-        application.All(one => one.Running == 0) && application.Any(one => one.LostAt is not null);
+        application.All(one => one is { Running: 0, IsJob: false }) && application.Any(one => one.LostAt is not null);
 
     private static bool IsGiven(string? text) => text is not null;
 }

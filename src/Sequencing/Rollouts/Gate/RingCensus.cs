@@ -77,12 +77,13 @@ internal sealed class RingCensus(string name)
         foreach (var group in groups.OrderBy(group => group.Count()))
         {
             var regions = group.GroupBy(one => one.Region, one => one.Readers).ToList();
-            var problems = regions.Select(all => (all.Key, Causes: ProblemsOf(all))).Where(one => one.Causes.Count > 0)
-                .ToDictionary(one => one.Key, one => one.Causes);
-            var running = regions.ToDictionary(all => all.Key, all => all.Sum(one => one.Running));
+            var isJob = group.All(one => one.Readers.IsJob);
+            var problems = regions.Select(all => (all.Key, Causes: OldProblems.Of(all, _known[all.Key], facts.State.IntervenedAt, isJob)))
+                .Where(one => one.Causes.Count > 0).ToDictionary(one => one.Key, one => one.Causes);
+            var running = regions.ToDictionary(all => all.Key, all => isJob ? 0 : all.Sum(one => one.Running));
             var baseline = new ApplicationBaseline(ring, group.Key.Name, group.First().Readers.Prefixes, running)
             {
-                Problems = problems.Count == 0 ? null : problems,
+                Problems = problems.Count == 0 ? null : problems, IsJob = isJob,
                 Requests = RequestCount.Sum(group.Select(one => one.Readers.RecentRequests)) is { Total: > 0 } requests ? requests : null,
             };
 
@@ -147,18 +148,5 @@ internal sealed class RingCensus(string name)
             from readers in region.ReadersOf(keyspace)
             where readers.Name.Length > 0 && facts.State.Plan!.Counts(readers.Name, readers.Principal)
             select (region.Region, readers);
-    }
-
-    private static Dictionary<int, int> ProblemsOf(IEnumerable<ApplicationReaders> readers)
-    {
-        // An instance that has ended once is not a problem that lasts. A crash loop is.
-        var lasting = readers.SelectMany(one => one.Troubles)
-            .Where(one => !one.HasEnded || one.Ages.Count(age => age <= ReaderTrouble.Recent) > one.Instances);
-        var running = Math.Max(1, readers.Sum(one => one.Running));
-        return lasting.SelectMany(one => one.Causes, (trouble, cause) => (trouble, cause)).GroupBy(one => one.cause, one => one.trouble)
-            .ToDictionary(
-                all => all.Key,
-                all =>
-                    all.Sum(one => one.HasEnded ? 0 : one.Instances) >= running ? ApplicationBaseline.All : all.Sum(one => one.Instances));
     }
 }

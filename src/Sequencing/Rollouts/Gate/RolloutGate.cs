@@ -46,6 +46,10 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     /// <summary>True if the ring that bakes has had requests, but all of them have got a client error.</summary>
     public bool HasOnlyClientErrors => _rings[^1].Requests.HasOnlyClientErrors;
 
+    /// <summary>Of the ring that bakes.</summary>
+    public IEnumerable<RolloutDoubt> UntestedJobs => _rings[^1].UntestedJobs.Select(job => new RolloutDoubt(
+        state.Ring, DoubtKind.Unused, $"the job {job}, which failed with an earlier change, has not run in ring {state.Ring}"));
+
     /// <summary>The evidence of harm that no ring has passed with.</summary>
     public IEnumerable<RolloutDoubt> OpenDoubts => Findings.Select(one => one.Doubt)
         .Concat(AwaitedDoubts.Where(one => one is { IsHarm: true, HasPassed: false } && !_rings[one.Ring - 1].Requests.Refutes(one)))
