@@ -4,6 +4,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Import;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;
 
@@ -101,6 +102,11 @@ internal static class ApplyCommands
         {
             throw new ArgumentException(
                 $"--into '{prefix}' would also cover keys such as '{prefix}-eu/a', and delete them. End it with a separator, such as '/'.");
+        }
+
+        if (Encoding.UTF8.GetByteCount(request.Input.Into) > InventoryRows.MaxPrefixBytes)
+        {
+            throw new ArgumentException($"--into has more than {InventoryRows.MaxPrefixBytes} bytes. Shorten it.");
         }
 
         if (request.Owner.Length is 0 or > MaxOwnerLength

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;
 
-/// <summary>Decides for each key from its file, its stored value and its mark. Reads and writes nothing.</summary>
+/// <summary>Decides for each key from its file, its stored value, its mark and the inventory. Reads and writes nothing.</summary>
 internal static class ApplyPlanner
 {
     private const int IdBytes = 8;
@@ -32,7 +32,7 @@ internal static class ApplyPlanner
         steps.Sort((one, other) => one.Key.CompareTo(other.Key));
         if (overwritesDrift)
         {
-            steps = steps.ConvertAll(step => step.Action == ApplyAction.Drift ? step with { Action = WriteOf(step.Value) } : step);
+            steps = steps.ConvertAll(step => step.Action == ApplyAction.Drift ? step with { Action = WriteOf(step.Value, step.Stored) } : step);
         }
 
         return new(IdOf(stored.At, claim.Owner, steps), stored.At, claim, steps, unchanged);
@@ -43,12 +43,14 @@ internal static class ApplyPlanner
     {
         if (!stored.Entries.TryGetValue(key, out var entry))
         {
-            return new(ApplyAction.Create, key, value, null);
+            return stored.Inventory.Find(key, null, claim.Owner) is { IsRemoved: false }
+                ? new(ApplyAction.Drift, key, value, null, "was deleted by other means, or its creation was discarded")
+                : new(ApplyAction.Create, key, value, null);
         }
 
         ApplyStep Step(ApplyAction action, string? reason = null) => new(action, key, value, entry, reason);
         var mark = ApplyMark.Read(entry.Metadata.Span);
-        if (value is null && mark?.Owner != claim.Owner)
+        if (value is null && (mark is null ? !stored.Inventory.Has(key) : mark.Value.Owner != claim.Owner))
         {
             return null;
         }
@@ -85,7 +87,10 @@ internal static class ApplyPlanner
             return Step(ApplyAction.Drift, "was written by other means");
         }
 
-        return applied == stored.HashOf(key) ? Step(WriteOf(value), origin) : Step(ApplyAction.Drift, "was changed after it was applied");
+        return applied != stored.HashOf(key) ? Step(ApplyAction.Drift, "was changed after it was applied")
+            : stored.Inventory.Contradicts(key, mark.Value, value is not null)
+                ? Step(ApplyAction.Drift, "was set back to an earlier value, by a discard or by other means")
+            : Step(WriteOf(value, entry), origin);
     }
 
     /// <summary>The stored bytes if they mean what the file does. They stay, so that readers and rollouts see no change.</summary>
@@ -93,7 +98,8 @@ internal static class ApplyPlanner
         : !entry.IsLeftOut && kind.MeansTheSame(key, entry.Value.Span, value) ? entry.Value.ToArray()
         : null;
 
-    private static ApplyAction WriteOf(byte[]? value) => value is null ? ApplyAction.Delete : ApplyAction.Update;
+    private static ApplyAction WriteOf(byte[]? value, Entry? stored) =>
+        value is null ? ApplyAction.Delete : stored is null ? ApplyAction.Create : ApplyAction.Update;
 
     /// <summary>Without the revision that was read and the note: writes to other keys, and a merge commit, leave a plan valid.</summary>
     private static string IdOf(WatchCursor at, string owner, List<ApplyStep> steps)

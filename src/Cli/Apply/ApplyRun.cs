@@ -45,6 +45,8 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
     private sealed record Rejection(int ExitCode, string Outcome, List<string> Reasons, string Advice);
 
+    private InventoryStore Inventory => field ??= new(run.Client.Keyspace(request.Keyspace), request);
+
     public async Task<int> RunAsync()
     {
         if (await ReadAndLoadAsync() is not var (desired, stored))
@@ -60,19 +62,27 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var compared = plan.At.Position.Revision;
         await printer.PrintStepsAsync();
         await CheckSegmentsAsync(desired, plan);
-        await RecreatedKeys.WarnAsync(run, keyspace, plan);
-        if ((await FindRejectionAsync(plan) ?? await AddAndCheckAsync(keyspace, plan, list)) is { } rejection)
+        var staged = await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation);
+        var readOnly = staged is var (name, _) && RolloutNames.Next(name) != request.Keyspace ? name : null;
+        if ((FindRejection(plan, readOnly) ?? await AddAndCheckAsync(keyspace, plan, list)) is { } rejection)
         {
             printer.PrintOutcome(rejection.Outcome, "rejected", compared);
             Complain(rejection.Reasons, rejection.Advice);
             return rejection.ExitCode;
         }
 
+        WarnOfUnknownDeletions(plan, stored);
+        if (request.IsApply && readOnly is null)
+        {
+            Inventory.Change(stored.Inventory.ChangesBy(plan, desired, stored));
+        }
+
         var hadMark = request.IsApply && await mark.ExistsAsync(run.Cancellation);
 
         // Returns true if the mark of an earlier run stays.
-        async Task<bool> EndLoadAsync()
+        async Task<bool> FinishAsync()
         {
+            await Inventory.WriteAsync(new() { IfHistory = plan.At.Position.History }, run.Cancellation);
             if (mark.IsMarked)
             {
                 await mark.EndAsync(run.Cancellation);
@@ -88,14 +98,14 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
         if (request.IsApply && list.Count > 0)
         {
-            return await CommitAsync(list, mark, EndLoadAsync, printer, compared);
+            return await CommitAsync(list, mark, FinishAsync, printer, compared);
         }
 
         var readersWait = false;
         if (request.IsApply)
         {
             run.StagedWrites.Add(request.Keyspace, []);
-            readersWait = await EndLoadAsync();
+            readersWait = await FinishAsync();
         }
 
         WarnOfBatches(list);
@@ -113,6 +123,9 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         IfTooLarge = firstLoad is not null ? BatchReason.FirstLoad : request.AllowsParts ? BatchReason.InParts : BatchReason.None,
         BatchRows = Limits.MaxConditions,
         HasAllRights = run.HasAllRights,
+        Commit = (conditions, mutations, options, stop) => mutations.Count <= Limits.MaxConditions && mutations.Count == plan.Writes.Count()
+            ? Inventory.CommitWithAsync(conditions, mutations, options, stop)
+            : run.Client.Keyspace(request.Keyspace).CommitAsync(conditions, mutations, options, stop),
         BeforeBatches = firstLoad is null ? null : () => firstLoad.BeginAsync(run.Cancellation),
         OnWritten = (changes, _) => run.StagedWrites.Add(
             request.Keyspace, changes.Where(change => change.Outcome != RowOutcome.Unchanged).Select(change => change.Key)),
@@ -135,10 +148,23 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         await check.WarnAsync(run, request.Keyspace);
     }
 
+    private static string Some(IReadOnlyCollection<Key> keys) => $"'{keys.Min()}'" + (keys.Count > 1 ? $" and {keys.Count - 1} more" : "");
+
+    /// <summary>The keys are from an earlier release, or the hub cannot store an inventory yet.</summary>
+    private void WarnOfUnknownDeletions(ApplyPlan plan, StoredKeys stored)
+    {
+        if (stored.Inventory.IsEmpty && plan.Count(ApplyAction.Create) > 0
+            && stored.Entries.Values.Any(entry => ApplyMark.Read(entry.Metadata.Span) is { } mark && mark.Owner == request.Owner
+                && (mark.Input is null || plan.Claim.Has(mark.Input))))
+        {
+            var created = plan.Steps.Where(step => step.Action == ApplyAction.Create).Select(step => step.Key).ToList();
+            run.Warn($"owner '{request.Owner}' has no inventory yet, so it is not known whether new keys were deleted by hand before: "
+                + $"{Some(created)}. The first 'qs apply' after 'qs hub upgrade' stores one.");
+        }
+    }
+
     private ApplyPlan Plan(DesiredKeys desired, StoredKeys stored)
     {
-        static string Some(IReadOnlyCollection<Key> keys) =>
-            $"'{keys.Min()}'" + (keys.Count > 1 ? $" and {keys.Count - 1} more" : "");
         if (desired.KeepStoredNames(stored) is [_, ..] flags)
         {
             run.Warn($"flags that are stored with '.json' keep that name, and applications find them by no other: {Some(flags)}. "
@@ -166,7 +192,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         }
 
         using var needless = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
-        var loading = StoredKeys.LoadAsync(run, request, reading, needless.Token);
+        var loading = StoredKeys.LoadAsync(run, request, Inventory, reading, needless.Token);
         try
         {
             return await reading is { } desired ? (desired, await loading) : null;
@@ -217,19 +243,16 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return desired;
     }
 
-    private async Task<Rejection?> FindRejectionAsync(ApplyPlan plan)
+    /// <param name="staged">The staged keyspace, if the run names a copy of it that cannot be written.</param>
+    private Rejection? FindRejection(ApplyPlan plan, string? staged)
     {
         List<string> ReasonsOf(ApplyAction action) =>
             [.. plan.Steps.Where(step => step.Action == action)
-                .Select(step => $"'{step.Key}' {step.Reason}, at revision {step.Revision}.")];
+                .Select(step => $"'{step.Key}' {step.Reason}{(step.Stored is null ? "" : $", at revision {step.Revision}")}.")];
 
-        if (await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation) is var (staged, _))
+        if (staged is not null && plan.Writes.Any())
         {
-            var next = RolloutNames.Next(staged);
-            if (request.Keyspace != next && plan.Writes.Any())
-            {
-                return new(ExitCodes.Guarded, "refused", [$"keyspace '{staged}' is staged."], $"Use '{next}' instead.");
-            }
+            return new(ExitCodes.Guarded, "refused", [$"keyspace '{staged}' is staged."], $"Use '{RolloutNames.Next(staged)}' instead.");
         }
 
         if (ReasonsOf(ApplyAction.Conflict) is [_, ..] conflicts)
@@ -285,7 +308,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return null;
     }
 
-    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, Func<Task<bool>> endLoad, PlanPrinter printer, Revision compared)
+    private async Task<int> CommitAsync(ListWriter list, LoadMark mark, Func<Task<bool>> finish, PlanPrinter printer, Revision compared)
     {
         try
         {
@@ -304,7 +327,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         var revision = list.Revision > compared ? list.Revision : compared;
         if (list.FailedKey is not { } changed)
         {
-            var readersWait = await endLoad();
+            var readersWait = await finish();
             var parts = list.Transactions > 1 ? $", in {list.Transactions} transactions" : "";
             printer.PrintOutcome("committed", $"applied at revision {revision}{parts}", revision, readersWait);
             return readersWait ? ExitCodes.Error : ExitCodes.Ok;

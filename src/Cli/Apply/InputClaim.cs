@@ -14,6 +14,11 @@ internal sealed record InputClaim(string Owner, string Input)
     /// <summary>True if the run is the only input of its owner below its prefix.</summary>
     public bool TakesAll { get; init; }
 
+    /// <summary>The name that the input had before, or null.</summary>
+    public string? Former { get; init; }
+
+    public bool Has(string input) => TakesAll || input == Input || input == Former;
+
     private sealed record Owned(Key Key, Entry Entry, ApplyMark Mark, bool IsInFiles);
 
     public static InputClaim Of(ApplyRequest request, DesiredKeys desired, StoredKeys stored)
@@ -30,6 +35,7 @@ internal sealed record InputClaim(string Owner, string Input)
         var inputs = (
             from pair in stored.Entries
             let mark = ApplyMark.Read(pair.Value.Metadata.Span)
+                ?? (stored.Inventory.Find(pair.Key, null, request.Owner) is { } applied ? new(request.Owner, "") { Input = applied.Input } : null)
             where mark?.Owner == request.Owner
             select new Owned(pair.Key, pair.Value, mark.GetValueOrDefault(), desired.Names(pair.Key))).ToLookup(key => key.Mark.Input);
         var former = inputs.Contains(own) ? null : FindFormerName(name, inputs);
@@ -40,7 +46,7 @@ internal sealed record InputClaim(string Owner, string Input)
         var keepsName = former is not null && (name.Repository is null
             || desired.Values.Count + inputs[former].Count(key => !key.IsInFiles) > Limits.MaxConditions
             || desired.Values.Sum(pair => (long)pair.Value.Length) > Limits.MaxValueBytes);
-        return new(request.Owner, keepsName ? former! : own) { Kept = [.. kept.Select(key => key.Key)] };
+        return new(request.Owner, keepsName ? former! : own) { Kept = [.. kept.Select(key => key.Key)], Former = former };
     }
 
     /// <summary>As git finds a rename: the old path is gone, and the new one has at least half of its keys.</summary>

@@ -38,6 +38,10 @@ internal sealed record InputName(string Scope, string FullPath, string? Reposito
 
     public static string PathOf(string input) => Uri.UnescapeDataString(input.Split(':', 2)[^1]);
 
+    /// <summary>For two inputs that have had the same key.</summary>
+    public static bool HaveOnePrefix(string one, string other) =>
+        one == other || one.Split(':')[0].TrimEnd('f') == other.Split(':')[0].TrimEnd('f');
+
     /// <summary>True if an input has the same prefix, and does not exist beside this one.</summary>
     public bool MayHaveBeen(string input)
     {

@@ -24,7 +24,7 @@ internal sealed class PlanPrinter(Invocation run, ApplyPlan plan, bool isKeysOnl
             var detail = new StringBuilder();
             if (step.Reason is not null)
             {
-                detail.Append(Terminal.Line($" (revision {step.Revision}: it {step.Reason})"));
+                detail.Append(Terminal.Line(step.Stored is null ? $" (it {step.Reason})" : $" (revision {step.Revision}: it {step.Reason})"));
             }
 
             if (showsValues && !run.Json)

@@ -5,22 +5,24 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;
 
-/// <summary>The keys of one revision that a run is about: those of its files, and those with the mark of its owner.</summary>
+/// <summary>The keys of one revision that a run is about: those of its files, and those of its owner.</summary>
 /// <param name="At">Cluster, keyspace, history and revision.</param>
 /// <param name="Entries">Without large values.</param>
 internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries)
 {
     private readonly Dictionary<Key, string> _largeHashes = [];
 
+    public Inventory Inventory { get; init; } = new([]);
+
     /// <summary>True if the prefix has no key of any owner.</summary>
-    public bool IsPrefixEmpty { get; private set; }
+    public bool IsPrefixEmpty { get; private init; }
 
     /// <summary>Of a key of the owner that is not as in the files.</summary>
     public string HashOf(Key key) => Entries[key] is { IsLeftOut: false } entry ? ApplyMark.HashOf(entry.Value.Span) : _largeHashes[key];
 
     /// <param name="reading">The keys of the files; null for bad input. Until it ends, only keys of the owner are loaded.</param>
     public static async Task<StoredKeys> LoadAsync(
-        Invocation run, ApplyRequest request, Task<DesiredKeys?> reading, CancellationToken cancellation)
+        Invocation run, ApplyRequest request, InventoryStore store, Task<DesiredKeys?> reading, CancellationToken cancellation)
     {
         var (keyspace, prefix) = (run.Client.Keyspace(request.Keyspace), Encoding.UTF8.GetBytes(request.Input.Into));
 
@@ -28,10 +30,12 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
         var hasKeys = await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }, cancellation)
             .AnyAsync(cancellation);
 
+        var inventory = await store.ReadAsync(cancellation);
         bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == request.Owner;
-        async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.Names(put.Key) == true;
-        var stored = await WatchAsync(run, keyspace, prefix, IsWantedAsync, cancellation);
-        stored.IsPrefixEmpty = !hasKeys;
+        async ValueTask<bool> IsWantedAsync(Change.Put put) =>
+            IsOwned(put.Entry) || inventory.Has(put.Key) || (await reading)?.Names(put.Key) == true;
+        var stored = await WatchAsync(run, keyspace, prefix, IsWantedAsync, cancellation)
+            with { Inventory = inventory, IsPrefixEmpty = !hasKeys };
         var desired = await reading ?? throw new OperationCanceledException();
         foreach (var (key, entry) in stored.Entries)
         {

@@ -44,6 +44,11 @@ internal readonly record struct ApplyMark(string Owner, string Hash)
         };
     }
 
+    /// <summary>
+    /// The metadata for a value that a person restores. With its old mark it would count as applied, if there is no inventory.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Restored(ReadOnlyMemory<byte> earlier) => Read(earlier.Span) is null ? earlier : default;
+
     public byte[] ToMetadata(string note)
     {
         var text = $"{(IsRenamed ? Owner + RenamedSuffix : Owner)} {HashPrefix}{Hash} {note}".TrimEnd();

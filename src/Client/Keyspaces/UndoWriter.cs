@@ -97,8 +97,7 @@ internal sealed class UndoWriter(KeyspaceHistory history, UndoPlan plan, Cancell
 
     private Mutation PutOf(Key key, Entry entry)
     {
-        // With its old mark the value would count as applied, and the next 'qs apply' would repeat the undone change in silence.
-        var metadata = ApplyMark.Read(entry.Metadata.Span) is null ? entry.Metadata : default;
+        var metadata = ApplyMark.Restored(entry.Metadata);
         if (!entry.IsLeftOut)
         {
             return Mutation.Put(key, entry.Value, metadata);

@@ -54,6 +54,11 @@ public readonly ref struct CommandView
         }
     }
 
+    /// <summary>True if it puts or deletes one of the <see cref="InventoryRows"/>.</summary>
+    internal bool HasInventory => Kind == CommandKind.OnBehalf
+        ? ReadOnBehalf(out _).HasInventory
+        : (Options & CommandOptions.LargeValues) != 0 && InventoryRows.AreAmong(_mutations);
+
     internal bool IsBulkPart => (Options & CommandOptions.BulkPart) != 0;
 
     internal bool IsBulkCommit => (Options & CommandOptions.BulkCommit) != 0;
@@ -386,6 +391,7 @@ public readonly ref struct CommandView
                 isLarge = true;
                 var wrong = LoadMarks.Include(mutation.Key)
                     ? LoadMarks.ProblemOf(mutation, isAlone: count == 1 && ConditionCount == 0 && !IsBulkPart && !IsBulkCommit)
+                    : InventoryRows.Include(mutation.Key) ? InventoryRows.ProblemOf(mutation)
                     : LargeValueProblem(mutation, ref referred);
                 if (wrong is not null)
                 {

@@ -108,6 +108,9 @@ public readonly struct Mutation
     internal static Mutation OfLoadMark(MutationKind kind, LoadKind load, ReadOnlySpan<byte> prefix) =>
         new(kind, LoadMarks.KeyOf(load, prefix), default, default, null);
 
+    /// <summary>Puts or deletes one of the <see cref="InventoryRows"/>.</summary>
+    internal static Mutation OfInventory(MutationKind kind, Key row, ReadOnlyMemory<byte> value = default) => new(kind, row, value, default, null);
+
     /// <summary>True for a part of a large value, and for a reference to one.</summary>
     internal bool IsOfLargeValue => Kind == MutationKind.PutReference || ValueKeys.Include(Key.Span);
 

@@ -38,7 +38,7 @@ internal static class WriteRights
         for (var i = 0; i < command.ConditionCount; i++)
         {
             var key = ConditionView.Read(ref conditions).Key;
-            if (!reads.Include(key) && !writes.Include(key))
+            if (!reads.Include(key) && !writes.Include(key) && !(MayWriteInventory(writes, key) && command.HasInventory))
             {
                 return Refuse(who, name, keyspace, "compare all these keys of");
             }
@@ -50,7 +50,8 @@ internal static class WriteRights
             var mutation = MutationFormat.Read(ref mutations);
 
             // Without the option all keys are what they were to builds that know no large values: they judge alike.
-            if (!writes.Include((command.Options & CommandOptions.LargeValues) == 0 ? mutation.Key : ValueKeys.OwnerOf(mutation)))
+            if (!writes.Include((command.Options & CommandOptions.LargeValues) == 0 ? mutation.Key : ValueKeys.OwnerOf(mutation))
+                && !((command.Options & CommandOptions.LargeValues) != 0 && MayWriteInventory(writes, mutation.Key)))
             {
                 return Refuse(who, name, keyspace, "write all these keys of");
             }
@@ -74,6 +75,10 @@ internal static class WriteRights
 
         return true;
     }
+
+    /// <summary>A pipeline may have the right to write only a part of the prefix that it applies.</summary>
+    private static bool MayWriteInventory(AccessScope writes, ReadOnlySpan<byte> key) =>
+        InventoryRows.Include(key) && writes.Overlaps(InventoryRows.PrefixOf(key));
 
     /// <summary>A keyspace that it has no right to answers like one that does not exist.</summary>
     private static CommitOutcome Refuse(Principal who, string name, RightsTarget keyspace, string what) =>

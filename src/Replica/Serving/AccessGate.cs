@@ -229,7 +229,7 @@ internal sealed class AccessGate(NodeContext node)
             var key = ReadBlocks.ReadKey(ref reader);
 
             // Where there is no value, there is nothing of it to read.
-            if (!reads.Include(LoadMarks.Include(key) ? LoadMarks.PrefixOf(key) : key)
+            if (!reads.Include(LoadMarks.Include(key) ? LoadMarks.PrefixOf(key) : InventoryRows.Include(key) ? InventoryRows.PrefixOf(key) : key)
                 && !(ValueKeys.TryReadValue(key, out var value) && MayReadParts(reads, asked.View, asked.Keyspace, value) != false))
             {
                 return false;

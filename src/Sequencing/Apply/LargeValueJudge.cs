@@ -45,7 +45,7 @@ internal sealed class LargeValueJudge(ApplyBatch batch)
                 continue;
             }
 
-            if (mutation.Kind != MutationKind.Put || !ValueKeys.Include(mutation.Key))
+            if (mutation.Kind != MutationKind.Put || !ValueKeys.Include(mutation.Key) || InventoryRows.Include(mutation.Key))
             {
                 continue;
             }

@@ -38,7 +38,7 @@ internal static class FeatureGate
         try
         {
             return (CommandView.OptionsOf(bytes) & (CommandOptions.BulkPart | CommandOptions.BulkCommit)) != 0
-                || CommandView.Parse(bytes).HasLoadMark;
+                || CommandView.Parse(bytes) is { HasLoadMark: true } or { HasInventory: true };
         }
         catch (MalformedDataException)
         {

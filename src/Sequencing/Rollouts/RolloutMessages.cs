@@ -91,6 +91,9 @@ internal abstract record RolloutWork
 
     public sealed record Delete(string Keyspace) : RolloutWork;
 
+    /// <summary>Moves the <see cref="InventoryRows"/> to the keyspace that writers use from now on. No other work touches them.</summary>
+    public sealed record MoveInventories(string From, string To) : RolloutWork;
+
     /// <summary>Makes <paramref name="To"/> equal to <paramref name="From"/>, in one transaction if that fits.</summary>
     /// <param name="Keys">Only these; null for all.</param>
     public sealed record Copy(string From, string To, IReadOnlyList<PushedKey>? Keys = null) : RolloutWork;

@@ -34,7 +34,7 @@ internal static class RolloutPhases
         IEnumerable<RolloutWork> Remove(IEnumerable<string> copies) => copies.Select(copy => new RolloutWork.Delete(copy));
         return state.Phase switch
         {
-            RolloutPhase.Preparing when state.FormerRings == 0 => [.. Add([next, .. rings])],
+            RolloutPhase.Preparing when state.FormerRings == 0 => [.. Add([next, .. rings]), new RolloutWork.MoveInventories(name, next)],
             RolloutPhase.Preparing =>
             [
                 .. Add([.. rings.Skip(state.FormerRings)]), .. Remove(Rings(state.FormerRings).Skip(rings.Count)),
@@ -48,7 +48,7 @@ internal static class RolloutPhases
             RolloutPhase.Aborting => [.. Reset(rings)],
             RolloutPhase.Discarding => [.. Reset([.. rings, next])],
             RolloutPhase.Closing => [new RolloutWork.RequireEqual(next, name), new RolloutWork.KeepRenewals(next, name)],
-            RolloutPhase.Removing => [.. Remove([.. rings, next])],
+            RolloutPhase.Removing => [new RolloutWork.MoveInventories(next, name), .. Remove([.. rings, next])],
             _ => [],
         };
     }

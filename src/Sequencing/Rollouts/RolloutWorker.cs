@@ -30,6 +30,9 @@ internal sealed class RolloutWorker(
             case RolloutWork.Delete delete when view.FindKeyspace(KeyspaceName.Parse(delete.Keyspace)) is not null:
                 await writer.DeleteAsync(delete.Keyspace, cancellation).ConfigureAwait(false);
                 break;
+            case RolloutWork.MoveInventories move when view.FindKeyspace(KeyspaceName.Parse(move.From)) is { } from:
+                await MoveInventoriesAsync(view, from.Id, move.To).ConfigureAwait(false);
+                break;
             case RolloutWork.Copy { Keys: { } keys } copy:
                 var difference = Between(view, copy.From, copy.To);
                 await CommitAsync(difference, IdOf(view, copy.To), Read(difference, keys)).ConfigureAwait(false);
@@ -96,6 +99,28 @@ internal sealed class RolloutWorker(
         {
             await CommitAsync(difference, target, difference.Read(PartMutations, PartBytes)).ConfigureAwait(false);
         }
+    }
+
+    private async Task MoveInventoriesAsync(View view, KeyspaceId from, string to)
+    {
+        for (var after = default(Key); ReadInventories(view, from, after) is [.., var last] rows; after = last.Key)
+        {
+            await CommitAsync(IdOf(view, to), rows).ConfigureAwait(false);
+            await CommitAsync(from, rows.ConvertAll(row => Mutation.OfInventory(MutationKind.Delete, row.Key))).ConfigureAwait(false);
+        }
+    }
+
+    private static List<Mutation> ReadInventories(View view, KeyspaceId keyspace, Key after)
+    {
+        var (puts, bytes) = (new List<Mutation>(), 0);
+        using var rows = view.OpenRows(keyspace, InventoryRows.Prefix, default, default);
+        for (var more = rows.Seek(after.Span.IsEmpty ? InventoryRows.Prefix : [.. after.Span, 0]); more && bytes < PartBytes; more = rows.Next())
+        {
+            puts.Add(Mutation.OfInventory(MutationKind.Put, Key.From(rows.Key), rows.Row.Value.ToArray()));
+            bytes += KeyspaceDifference.SizeOf(puts[^1]);
+        }
+
+        return puts;
     }
 
     /// <summary>Only the commit has the fence. Parts that an earlier leader has left behind change nothing, and are swept.</summary>

@@ -102,7 +102,8 @@ public sealed class ApplyInputTests : IDisposable
     public async Task Long_key_invalid_flag_link_pipe_and_empty_directory_are_rejected()
     {
         var (directory, file) = (_directory.Sub("d"), Write("d/key", [.. "{\"enabled\":7}"u8]));
-        await AssertRejectedAsync("d/key: The key has 1025 bytes", directory, "--into", new string('p', 1021) + '/');
+        Write($"long/{new string('k', 24)}", [1]);
+        await AssertRejectedAsync("kk: The key has 1025 bytes", _directory.Sub("long"), "--into", new string('p', 1000) + '/');
         await AssertRejectedAsync("d/key: the flag 'key' is invalid", directory, "--flags");
         await AssertRejectedAsync("Add --format json", file);
         File.Delete(file);

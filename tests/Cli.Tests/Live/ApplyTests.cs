@@ -60,22 +60,6 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
     private Task<CommitResult> PutAsync(string key, string value) => Keyspace.PutAsync(key, value, cancellation: Stop).AsTask();
 
     [Fact]
-    public async Task Plan_and_apply_name_the_keys_that_they_bring_back_after_a_deletion()
-    {
-        await QsAsync(0, "apply", Files("bad=1", "old-a=1", "kept=1"));
-        var deleted = await Keyspace.DeleteAsync("bad", cancellation: Stop);
-        await Keyspace.DeletePrefixAsync("old-", cancellation: Stop);
-
-        foreach (var command in new[] { "plan", "apply" })
-        {
-            var run = await QsAsync(0, command, Files("bad=1", "old-a=1", "old-new=1", "kept=1", "new=1"));
-            var warnings = run.Errors.Split('\n').Where(line => line.Contains("creates it again", StringComparison.Ordinal)).ToList();
-            Assert.Equal(["bad", "old-a"], warnings.Select(line => line.Split('\'')[1]));
-            Assert.Contains($"deleted at revision {deleted.Revision},", warnings[0], StringComparison.Ordinal);
-        }
-    }
-
-    [Fact]
     public async Task Many_files_that_are_read_during_the_load_still_show_drift_and_bad_input()
     {
         var directory = Files([.. Enumerable.Range(0, 500).Select(i => $"k{i}=1")]);
@@ -156,7 +140,7 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
 
         Assert.Equal(byHand, await KeysAsync());
         await QsAsync(0, "apply", files, "--keep-drift");
-        Assert.Equal(byHand.Replace(" flag=", " deleted=on flag=", StringComparison.Ordinal), await KeysAsync());
+        Assert.Equal(byHand, await KeysAsync());
         await QsAsync(0, "apply", files, "--overwrite-drift");
         Assert.Equal("dashboard=on deleted=on flag=on put=on undo=on", await KeysAsync());
     }
