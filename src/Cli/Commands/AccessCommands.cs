@@ -1,8 +1,7 @@
-using System.Buffers;
 using System.CommandLine;
-using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
@@ -77,15 +76,12 @@ internal static class AccessCommands
             }
         }
 
-        /// <summary>A right that is stored needs no confirmation, so that a script can be repeated.</summary>
         public void ThrowIfOpen(ParseResult parsed, AccessRule? stored)
         {
-            var open = Read(parsed).ExceptBy(stored?.Grants.Select(grant => grant.Line) ?? [], grant => grant.Line)
-                .FirstOrDefault(grant => Rune.DecodeLastFromUtf8(grant.Prefix.Span, out var last, out _) == OperationStatus.Done && Rune.IsLetterOrDigit(last));
-            if (open is not null && !parsed.GetValue(_openPrefix))
+            if (RightsChange.FindOpen(Read(parsed), stored) is var (open, problem) && !parsed.GetValue(_openPrefix))
             {
                 throw new ArgumentException(
-                    $"The right '{open.Line}' also covers longer names, such as '{open.Scope}0', so nothing was changed. If that is meant, add --open-prefix. "
+                    $"{problem} If that is meant, add --open-prefix. "
                     + $"For one folder, write: --{AccessRule.WordOf(open.Right)} {Shell.Word(open.Scope + "/")}");
             }
         }
@@ -97,9 +93,8 @@ internal static class AccessCommands
             {
                 foreach (var scope in parsed.GetValue(option) ?? [])
                 {
-                    grants.Add(AccessGrant.TryParse(right, Escape(scope), out var grant)
-                        ? grant
-                        : throw new FormatException($"{option.Name} is '{scope}'; it must be the name of a keyspace{(right == AccessRight.Manage ? "" : ", or KEYSPACE/PREFIX with %25 for '%'")}."));
+                    grants.Add(RightsChange.ParseScope(right, scope)
+                        ?? throw new FormatException($"{option.Name} is '{scope}'; it must be {RightsChange.FormOfScope(right)}."));
                 }
             }
 
@@ -108,10 +103,6 @@ internal static class AccessCommands
             grants.AddRange(parsed.GetValue(_access) ? [new AccessGrant(AccessRight.Access, "", default)] : []);
             return grants;
         }
-
-        /// <summary>As a row has it, where people write letters of any language and spaces. An escape stays one: <c>qs access list</c> shows it.</summary>
-        private static string Escape(string scope) => string.Concat(
-            Encoding.UTF8.GetBytes(scope).Select(letter => letter is > (byte)' ' and <= (byte)'~' ? ((char)letter).ToString() : $"%{letter.ToString("X2", CultureInfo.InvariantCulture)}"));
     }
 
     private static Option<string[]> RoleOption() => new("--role") { Description = "Has the rights of this role, too; repeat it for more", HelpName = "NAME" };
@@ -200,10 +191,7 @@ internal static class AccessCommands
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule =>
             {
                 rights.ThrowIfOpen(parsed, rule);
-                return withLimits(rule) with
-                {
-                    Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => grant.Line)], Roles = [.. rule.Roles.Union(more.Roles)],
-                };
+                return RightsChange.Grant(withLimits(rule), more);
             });
         });
     }
@@ -386,29 +374,8 @@ internal static class AccessCommands
         (run.Certificate is { } certificate ? CertificateFiles.Of(certificate).Authorities : run.Credentials ?? run.Token?.Authorities)
             is { } file ? TextFile.Parse(file, isStrict: false, Pem.ReadCertificates) : [];
 
-    /// <summary>Not an error: a role or keyspace may be created after the right for it.</summary>
-    private static async Task WarnOfMissingAsync(Invocation run, AccessRule rule)
-    {
-        foreach (var role in rule.Roles.Distinct())
-        {
-            if (await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(AccessPolicy.RolePrefix + role, ReadOptions.Linearizable, run.Cancellation) is null)
-            {
-                run.Warn($"the role '{role}' does not exist, so it permits nothing yet. Correct the name, or create it with qs access role.");
-            }
-        }
-
-        // Credentials do not see all keyspaces. A right to manage one is there to create it.
-        var keyspaces = rule.Grants.Where(grant => !run.IsOfPrincipal && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate).Select(grant => grant.Pattern).Distinct()
-            .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && name != ShardTable.Keyspace.Value
-                && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
-        foreach (var keyspace in keyspaces)
-        {
-            if (await run.Client.Catalog.FindAsync(keyspace, ReadOptions.Linearizable, run.Cancellation) is null)
-            {
-                run.Warn($"the keyspace '{keyspace}' does not exist, so the right for it permits nothing yet. Correct the name, or create it with qs keyspace create.");
-            }
-        }
-    }
+    private static async Task WarnOfMissingAsync(Invocation run, AccessRule rule) =>
+        (await RightsChange.FindMissingAsync(run.Client, rule, seesAllKeyspaces: !run.IsOfPrincipal, run.Cancellation)).ForEach(run.Warn);
 
     private static string[] RolesOf(string[]? roles) => Array.ConvertAll(roles ?? [], Check);
 
