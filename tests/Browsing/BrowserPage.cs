@@ -46,6 +46,9 @@ public sealed class BrowserPage
     private readonly CancellationToken _stop;
     private readonly ConcurrentQueue<string> _faults = new();
 
+    private TaskCompletionSource<string>? _question;
+    private bool _agrees;
+
     private BrowserPage(IPage page, CancellationToken stop) => (_page, _stop) = (page, stop);
 
     /// <summary>What <see cref="EndAsync"/> would report, apart from accessibility.</summary>
@@ -62,6 +65,7 @@ public sealed class BrowserPage
         var page = await context.NewPageAsync();
         var opened = new BrowserPage(page, stop);
         opened.CollectFaults(new(address.GetLeftPart(UriPartial.Authority)), allowed);
+        page.Dialog += (_, e) => _ = opened.AnswerAsync(e.Dialog);
         page.DefaultTimeout = (int)Eventually.Deadline.TotalMilliseconds;
         await page.SetViewportAsync(new() { Width = width, Height = 800, IsMobile = width < 600 });
         await page.EmulateMediaFeaturesAsync([new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" }]);
@@ -94,6 +98,30 @@ public sealed class BrowserPage
             }
         }
     }
+
+    /// <summary>The questions that the browser has asked so far. The user agrees to those that no test waits for.</summary>
+    public ConcurrentQueue<string> Questions { get; } = new();
+
+    /// <summary>Does something that makes the browser ask, and answers. Returns the question, which is empty before an unload.</summary>
+    public async Task<string> AnswerAsync(bool agrees, Func<Task> act)
+    {
+        var asked = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _agrees = agrees;
+        Volatile.Write(ref _question, asked);
+        await act();
+        return await asked.Task.WaitAsync(Eventually.Deadline, _stop);
+    }
+
+    private async Task AnswerAsync(Dialog dialog)
+    {
+        var awaited = Interlocked.Exchange(ref _question, null);
+        Questions.Enqueue(dialog.Message);
+        await (awaited is null || _agrees ? dialog.Accept() : dialog.Dismiss());
+        awaited?.SetResult(dialog.Message);
+    }
+
+    /// <summary>Closes the tab as a user does, so that the page can ask first.</summary>
+    public async Task TryCloseAsync() => await (await InspectAsync()).SendAsync("Page.close");
 
     /// <summary>A session of the DevTools protocol, for measurements.</summary>
     public Task<ICDPSession> InspectAsync() => _page.CreateCDPSessionAsync();

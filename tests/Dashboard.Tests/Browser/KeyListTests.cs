@@ -154,7 +154,7 @@ public sealed class KeyListTests(CompanySite company, Browser browser) : IClassF
     public async Task Each_way_to_change_a_key_from_git_says_so_first()
     {
         const string Drift = "the next qs apply reports it as drift";
-        const string Returns = "the next qs apply creates it again";
+        const string Returns = "Remove it from the repository too, or the next qs apply reports it as drift";
         Directory.CreateDirectory(company.Cluster.PathOf("repository/.git"));
         var input = Directory.CreateDirectory(company.Cluster.PathOf("repository/café")).FullName;
         await File.WriteAllTextAsync(Path.Combine(input, "sale.json"), """{ "enabled": true }""", Stop);

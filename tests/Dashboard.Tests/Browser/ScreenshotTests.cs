@@ -24,7 +24,7 @@ public sealed class ScreenshotTests(Browser browser)
     private static readonly (string, string, string)[] s_ofOperator =
     [
         ("overview", "/", "Worst lag"), ("hub", "/hub", "Free disk"), ("region", "/regions/eu", "Pause"),
-        ("node", "/regions/eu/eu", "Version"), ("compare", "/compare", "Reads all data"), ("rights", "/rights", "Issuers"),
+        ("node", "/regions/eu/eu", "Version"), ("verify", "/verify", "Reads all data"), ("rights", "/rights", "Issuers"),
         ("readers", "/keyspaces/features/readers", "qs readers"), ("table", "/keyspaces/tenants/keys", "by cert:admin"),
         ("row", "/keyspaces/tenants/key/shop-007.example", "by cert:admin"),
     ];

@@ -33,6 +33,8 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         """POST /api/keys/part/summaries {"keys":["b3RoZXIvaw=="]}""",
         """POST /api/flags/hidden/list {"search":{"prefix":"","find":"","start":"","limit":9},"zone":{"name":"UTC","offsetMinutes":0}}""",
         "GET /api/audit?key=k", "GET /api/manual/cli", "GET /api/example/arrivals/eu", "POST /api/example/load {}",
+        """POST /api/back/hidden/put {"key":"aw==","version":1,"seen":0}""",
+        """POST /api/rights/partial/grant {"right":"access","scope":""}""",
         """POST /signin/as {"principal":"admins"}""",
     ];
 
@@ -95,6 +97,10 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await auditor.SeeAsync("blog-editors/<b>bo</b>");
         await auditor.ClickAsync("Rights");
         await auditor.SeeAsync("token of company roles=blog");
+        await auditor.ClickAsync("Remove write blog from blog-editors");
+        await auditor.ClickAsync("Remove the right");
+        await auditor.SeeAsync("Removed write blog from blog-editors.");
+        Assert.Contains("/cy", await cluster.QsAsync("history quicksilver.access principal/blog-editors"), StringComparison.Ordinal);
         var renewed = await auditor.RunAsync("fetch('signin/renew', { method: 'POST' }).then(answer => answer.json())");
         Assert.True(renewed.GetProperty("isValid").GetBoolean());
         await provider.WaitForOutputAsync("granted refresh_token cy:", Stop);

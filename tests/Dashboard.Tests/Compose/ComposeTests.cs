@@ -98,8 +98,8 @@ public sealed partial class ComposeTests : IAsyncDisposable
         // These pages connect to the addresses that the nodes announce.
         await page.GoAsync("/regions/eu");
         await page.SeeAsync("eu-0");
-        await page.GoAsync("/compare");
-        await page.SeeAsync("Compare all nodes");
+        await page.GoAsync("/verify");
+        await page.SeeAsync("Verify that all nodes have the same data");
         await page.RunAsync("document.querySelector('main button.main').click()");
         await page.SeeAsync("All 2 nodes have the same data.");
     }

@@ -1,6 +1,6 @@
 // Requests to the dashboard's server, which is below the page's own address.
 import { signal } from '@preact/signals';
-import { dropDrafts, keepDrafts, mayLeave, store, stored } from './kept';
+import { dropDrafts, keepDrafts, leaveQuietly, mayLeave, store, stored } from './kept';
 
 export type Level = 'unspecified' | 'ok' | 'attention' | 'silent' | 'failed';
 
@@ -220,7 +220,7 @@ export async function ask(path: string, options: Ask = {}): Promise<Response> {
     const { seconds = 15, retries = 5, isRenewed = false, signal: stop, ...init } = options;
     const headers: Record<string, string> = { ...init.headers };
     const isQuery = /^api\/(keys|keyspaces|flags)\b/.test(path);
-    const isData = isQuery || path.startsWith('api/now/') || path.startsWith('api/audit') || path.startsWith('v1');
+    const isData = isQuery || /^(api\/(now|back|rights|access|audit)|v1)\b/.test(path);
     if (isData && session !== null) {
         headers['Quicksilver-Session'] = session;
     }
@@ -375,6 +375,7 @@ function endSignIn({ redirect, problem }: Renewal, isUnsaved: boolean): void {
     if (redirect !== null && !isUnsaved && isDue && mayLeave() && store('redirected', Date.now())) {
         isLeaving.value = true;
         store('view', location.hash);
+        leaveQuietly();
         location.assign(redirect);
     }
 

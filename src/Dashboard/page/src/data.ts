@@ -1,6 +1,7 @@
 // Keyspaces and keys, by the public API below `v1`.
-import { ask, get, Problem, query, serverTime } from './api';
-import { after, base64Of, bytesOf, field, fitsPath, idOf, idOfBase64, isEqual, type KeyId, toBase64, toText } from './bytes';
+import { ask, get, post, Problem, query, serverTime } from './api';
+import { after, base64Of, bytesOf, field, fitsPath, fromBase64, idOf, idOfBase64, isEqual, type KeyId, toBase64, toText } from './bytes';
+import { now } from './state';
 
 /** What a key has at one revision. */
 export interface Entry {
@@ -12,6 +13,9 @@ export interface Entry {
     metadata: Uint8Array | null;
     expiresAt: string | null;
 }
+
+/** By the server's clock. It reads the page's clock too, so that a view that asks is rendered again when the time has come. */
+export const hasPassed = (time: string | number): boolean => now.value > 0 && new Date(time).getTime() <= serverTime();
 
 export interface KeyRow {
     id: KeyId;
@@ -130,9 +134,28 @@ export function newAttempt(base: Entry | null): Attempt {
  * @param base What was read; null for no key. Its metadata and the time when it expires stay.
  * @returns The new revision. Throws `Problem` with status 412 where somebody was faster.
  */
-export async function write(keyspace: string, key: KeyId, value: Uint8Array | null, base: Entry | null, attempt: Attempt): Promise<number> {
+export const write = (keyspace: string, key: KeyId, value: Uint8Array | null, base: Entry | null, attempt: Attempt): Promise<number> =>
+    attempted(attempt, send(keyspace, key, value, base, attempt));
+
+/**
+ * Writes an earlier version again, with its metadata and its expiry. Throws as `write`.
+ * @param earlier Without an expiry if the user wants it so.
+ * @param value What the user has made of its value; null for the value as it was.
+ * @returns The key as it is now.
+ */
+export async function putBack(
+    keyspace: string, key: KeyId, earlier: Entry, value: Uint8Array | null, base: Entry | null, attempt: Attempt): Promise<Entry> {
+    const answer = await attempted(attempt, post(`api/back/${keyspace}/put`, {
+        key: base64Of(key), version: earlier.revision, seen: base?.revision ?? 0, value: value && toBase64(value),
+        dropsExpiry: earlier.expiresAt === null, overridesGuard: attempt.overridesGuard === true,
+    }));
+    const { revision, metadataBase64 } = await answer.json() as { revision: number; metadataBase64: string | null };
+    return { ...earlier, value: value ?? earlier.value, revision, metadata: metadataBase64 === null ? null : fromBase64(metadataBase64) };
+}
+
+async function attempted<T>(attempt: Attempt, sent: Promise<T>): Promise<T> {
     try {
-        return await send(keyspace, key, value, base, attempt);
+        return await sent;
     } catch (error) {
         // A node cannot know whether an operation id was sent before, so it calls a refusal uncertain. The page knows.
         if (error instanceof Problem && error.status >= 400 && error.status < 500 && !attempt.mayHaveHappened) {

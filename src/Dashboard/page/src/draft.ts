@@ -58,6 +58,18 @@ export function begin(value: Uint8Array, form: Form): Draft {
     return { form, text, dialect: isStrict ? 'strict' : 'lenient' };
 }
 
+const isMeantAsJson = (text: string) => /^\s*\{/.test(text) || looksLikeJson(text);
+
+/**
+ * Text that a user starts as JSON is checked as JSON, as in a new key.
+ * @param before The value that the user started with. If that was such text, it stays text.
+ */
+export function recognised(draft: Draft, before: Uint8Array): Draft {
+    return draft.form === 'text' && isMeantAsJson(draft.text) && !isMeantAsJson(toText(before) ?? '')
+        ? { ...draft, form: 'json', dialect: isFlagDefinition(toBytes(draft.text)) ? 'lenient' : 'strict' }
+        : draft;
+}
+
 /** What would be saved, or why it cannot be. */
 export function finish({ form, text, dialect }: Draft): { value: Uint8Array | null; problem: string | null } {
     if (form === 'hex') {

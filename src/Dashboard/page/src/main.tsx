@@ -8,7 +8,6 @@ import { Heading, InKeyspace, NoRight } from './frame';
 import { may, mayRead, type OpenKeyspace } from './keyspace';
 import { asProblem, LevelMark } from './parts';
 import { AuditPage } from './pages/audit';
-import { ComparePage } from './pages/compare';
 import { FlagPage } from './pages/flag';
 import { FlagsPage } from './pages/flags';
 import { HomePage, NotPermittedPage } from './pages/home';
@@ -24,6 +23,7 @@ import { RegionPage } from './pages/region';
 import { RightsPage } from './pages/rights';
 import { RolloutPage, RolloutsPage } from './pages/rollouts';
 import { returnFromIssuer, signIn, SignInPage, Who } from './pages/signin';
+import { VerifyPage } from './pages/verify';
 import { WatchPage } from './pages/watch';
 import { lastFlags } from './returning';
 import { go, route } from './router';
@@ -32,7 +32,7 @@ import { isAwaited, level, lost, now, overview, silence, watchClock, watchOvervi
 
 const links: [string, string][] = [
     ['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['rollouts', 'Rollouts'], ['audit', 'Audit'],
-    ['compare', 'Compare'], ['rights', 'Rights'],
+    ['verify', 'Verify nodes'], ['rights', 'Rights'],
 ];
 
 /** The server refuses these views to a person without the right. */
@@ -93,7 +93,7 @@ function Page() {
         return <KeyspacesPage key={first} isForFlags={first === 'flags'} />;
     }
 
-    return first === 'hub' ? <HubPage /> : first === 'audit' ? <AuditPage /> : first === 'compare' ? <ComparePage /> : <OverviewPage />;
+    return first === 'hub' ? <HubPage /> : first === 'audit' ? <AuditPage /> : first === 'verify' ? <VerifyPage /> : <OverviewPage />;
 }
 
 const focusContent = () =>

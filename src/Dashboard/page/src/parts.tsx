@@ -140,7 +140,7 @@ export function Confirm({ title, children, word, action, act, close, isHarmless 
             <form onSubmit={event => void submit(event)}>
                 <h2 id="question">{title}</h2>
                 {children}
-                {word !== '' && <label><span>Type <b>{word}</b> to confirm</span><input value={typed} onInput={event => setTyped(event.currentTarget.value)} autocomplete="off" spellcheck={false} /></label>}
+                {word !== '' && <label><span>Type <b>{word}</b> to confirm</span><input class="word" value={typed} onInput={event => setTyped(event.currentTarget.value)} autocomplete="off" spellcheck={false} /></label>}
                 <Failure problem={problem} />
                 <div class="buttons">
                     <button type="button" onClick={() => dialog.current!.close()}>Cancel</button>

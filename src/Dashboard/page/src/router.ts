@@ -1,6 +1,7 @@
 // The view is in the address behind the `#`: it can be sent to a colleague, no server has to know it, and keys are in no server's log.
 import { signal } from '@preact/signals';
 import { bytesOf, idOf, idOfText, type KeyId } from './bytes';
+import { mayLeaveView } from './kept';
 
 export interface Route {
     /** Parts between slashes, as they stand in the address. */
@@ -27,8 +28,31 @@ let isForward = false;
 addEventListener('click', event => {
     isForward = event.target instanceof Element && event.target.closest('a') !== null;
 }, { capture: true });
-addEventListener('hashchange', () => {
+
+/** Of the shown entry in the browser's history. Each entry has its own as its state, so that a step can be taken back. */
+let place: number = history.state ?? history.length;
+history.replaceState(place, '');
+
+/** True while the browser returns to the shown entry. */
+let isStaying = false;
+
+addEventListener('hashchange', event => {
+    const next: number = history.state ?? place + 1;
+    history.replaceState(next, '');
     const isOther = route.value.path.join('/') !== read().path.join('/');
+    const isReturn = isStaying && !isOther;
+    isStaying = isOther && !mayLeaveView();
+    if (isStaying || isReturn) {
+        event.stopImmediatePropagation();
+        isForward = false;
+        if (isStaying) {
+            history.go(place - next || -1);
+        }
+
+        return;
+    }
+
+    place = next;
     route.value = read();
     if (isForward && isOther) {
         scrollTo(0, 0);
@@ -67,7 +91,7 @@ export const to = {
 /** Goes to a view; `instead` leaves the one before out of the history. */
 export function go(address: string, instead = false): void {
     if (instead) {
-        history.replaceState(null, '', address);
+        history.replaceState(place, '', address);
         route.value = read();
     } else {
         isForward = true;

@@ -2,11 +2,12 @@
 // lost, and no other field is overwritten.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Problem } from '../api';
-import { fromBase64, isEqual, type KeyId } from '../bytes';
-import { type Attempt, type Entry, entryOf, isConflict, newAttempt, write } from '../data';
-import { useKept } from '../kept';
+import { fromBase64, isEqual, type KeyId, toBase64 } from '../bytes';
+import { type Attempt, type Entry, entryOf, isConflict, newAttempt, putBack, write } from '../data';
+import { mayReplace, useKept, useUnsaved } from '../kept';
 import { useLoaded } from '../load';
 import { asProblem } from '../parts';
+import { plainKey } from '../shown';
 import { cleaned, type Fields, merge } from './form';
 import { type Preview, previewFlag } from './routes';
 
@@ -23,6 +24,9 @@ interface Change {
     text: string | null;
     fields: Fields;
     isOn: boolean | null;
+
+    /** The version that is put back, whose expiry and metadata the flag gets. */
+    earlier?: Entry;
 }
 
 /** A write of this page. */
@@ -42,7 +46,8 @@ export type Draft = ReturnType<typeof useDraft>;
 
 /** @param listed The revision in a list, whose rows ask for a preview only while they are edited. */
 export function useDraft(keyspace: string, id: KeyId, listed: number | null, onWrite?: () => void) {
-    const [change, setChange] = useKept<Change | null>(`flag ${keyspace} ${id}`, null);
+    const name = `flag ${keyspace} ${id}`;
+    const [change, setChange] = useKept<Change | null>(name, null);
     const [written, setWritten] = useState<Written | null>(null);
     const [busy, setBusy] = useState(false);
     const [failure, setFailure] = useState<{ problem: Problem; isUndo: boolean } | null>(null);
@@ -70,9 +75,11 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
     const seen = listed ?? revision;
     const incomplete = fields === null ? 'A percentage is a number from 0 to 100.' : Object.values(marks).find(mark => mark !== null);
     const mistake = incomplete ?? (change === null ? null : preview?.refusal ?? null);
-    const isChanged = change !== null && value !== null && (entry === null || !isEqual(value, entry.value));
+    const isChanged = change !== null && value !== null && (entry === null || !isEqual(value, entry.value)
+        || (change.earlier !== undefined && change.revision === revision));
     const isOpen = isChanged || mistake !== null;
     const isOvertaken = change !== null && isCurrent && !busy && change.revision !== revision;
+    useUnsaved(name, isOpen || (change !== null && !isCurrent) ? plainKey(id) : null);
 
     // What was saved stays in the controls until it is read back.
     const isSettling = written?.change != null && seen === (written.previous?.revision ?? 0);
@@ -83,15 +90,13 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
         setResets(count => count + 1);
     };
     const update = (next: (old: Change) => Partial<Change> | null) => {
-        if (!busy) {
-            attempts.current = {};
-            setFailure(null);
-            setChange(old => {
-                const base = old ?? { revision: isSettling ? written.revision : seen, value: null, text: null, fields: {}, isOn: null };
-                const changed = next(base);
-                return changed && { ...base, ...changed };
-            });
-        }
+        attempts.current = {};
+        setFailure(null);
+        setChange(old => {
+            const base = old ?? { revision: isSettling ? written.revision : seen, value: null, text: null, fields: {}, isOn: null };
+            const changed = next(base);
+            return changed && { ...base, ...changed };
+        });
     };
     const discard = () => {
         update(() => null);
@@ -108,11 +113,16 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
         setBusy(true);
         setFailure(null);
         try {
-            const at = await write(keyspace, id, next, base, attempt);
-            const made = next === null ? null : { metadata: null, expiresAt: null, ...base, value: next, large: null, revision: at };
+            const earlier = isUndo ? undefined : change?.earlier;
+            const back = earlier && await putBack(keyspace, id, earlier, next, base, attempt);
+            const at = back?.revision ?? await write(keyspace, id, next, base, attempt);
+            const made = back ?? (next && { metadata: null, expiresAt: null, ...base, value: next, large: null, revision: at });
             attempts.current = {};
             setWritten({ entry: made, previous: base, revision: at, change: isUndo ? null : change });
-            setChange(null);
+
+            // What the user has typed meanwhile is the next draft.
+            setChange(now => now === change || now === null ? null
+                : { ...now, revision: at, earlier: now.earlier === earlier ? undefined : now.earlier });
         } catch (error) {
             const problem = asProblem(error);
             attempts.current = isConflict(problem) ? {} : attempts.current;
@@ -156,14 +166,27 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
             resetDates();
         },
 
-        /** After a change that was made in another way, which Undo must not offer to take back. */
+        putBack(_: Uint8Array, earlier: Entry) {
+            if (mayReplace(name)) {
+                update(() => ({ value: toBase64(earlier.value), text: null, fields: {}, isOn: null, earlier }));
+                resetDates();
+            }
+        },
+
+        /** After a change that was made in another way, which Undo must not offer to take back. Of a draft, only the switch is dropped. */
         forget() {
-            discard();
+            update(old => old.value === null && Object.keys(old.fields).length === 0 ? null : { isOn: null });
+            resetDates();
             setWritten(null);
             loaded.again();
         },
         rebase: () => update(() => ({ revision })),
         save: (overridesGuard = false) => void run(false, value, entry, overridesGuard),
-        undo: (overridesGuard = false) => void run(true, written!.previous?.value ?? null, written!.entry, overridesGuard),
+        undo(overridesGuard = false) {
+            // The expiry and the metadata of a write come from its base, and a put-back has changed both.
+            const { previous, entry: made } = written!;
+            const base = made && previous ? { ...made, metadata: previous.metadata, expiresAt: previous.expiresAt } : made;
+            void run(true, previous?.value ?? null, base, overridesGuard);
+        },
     };
 }

@@ -33,9 +33,9 @@ export function GitNotice({ metadata, isDeleting = false }: { metadata: Metadata
                 {owner && <small>Owner: <Shown of={owner} /></small>}
                 {note && <small>Note: <Shown of={note} /></small>}
             </div>
-            {isDeleting
-                ? <p>Remove it from the repository too, or the next <code>qs apply</code> creates it again.</p>
-                : <p>Make your change in the repository too, or the next <code>qs apply</code> reports it as drift.</p>}
+            <p>
+                {isDeleting ? 'Remove it from' : 'Make your change in'} the repository too, or the next <code>qs apply</code> reports it as drift.
+            </p>
         </div>
     );
 }

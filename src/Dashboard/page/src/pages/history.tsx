@@ -2,13 +2,15 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { get, Problem } from '../api';
 import { field, fitsPath, type KeyId } from '../bytes';
+import { type Entry, entryOf, hasPassed } from '../data';
 import { Difference } from '../diff';
 import { count, moment, size } from '../format';
+import { markOf } from '../keys/git';
 import { useLoaded } from '../load';
 import { Badge } from '../look';
 import { asProblem, Failure } from '../parts';
 import { to } from '../router';
-import { ShownWriter } from '../shown';
+import { Shown, ShownWriter } from '../shown';
 
 const pageSize = 20;
 const maxQuestions = 10;
@@ -19,6 +21,7 @@ interface Version {
     committedAt?: string;
     principal?: string;
     deleted?: boolean;
+    expiresAt?: string;
 
     /** How far it got. Only a staged keyspace has it. */
     rollout?: string;
@@ -49,6 +52,33 @@ function Mark({ of }: { of: Version }) {
     return mark === undefined ? null : <p><Badge tone={isStopped ? 'attention' : 'plain'}>{mark[0]}</Badge> <small>{mark[1]}</small></p>;
 }
 
+const entryIn = (version: Version): Entry => entryOf(version as unknown as Record<string, unknown>);
+
+/** What a version has beside its value. A mark of `qs apply` says nothing to people. */
+export function Extras({ of: { expiresAt, metadata } }: { of: Entry }) {
+    return (
+        <>
+            {expiresAt !== null && <p class="soft">{hasPassed(expiresAt) ? 'Expired' : 'Expires'} at {moment(expiresAt)}</p>}
+            {metadata !== null && markOf(metadata) === null && <p class="soft extra">Metadata: <Shown of={metadata} /></p>}
+        </>
+    );
+}
+
+/** Whether an expired version comes back is the user's decision, which the name of the button states. */
+function PutBack({ version, restore }: { version: Version; restore: NonNullable<HistoryProps['restore']> }) {
+    const hasExpired = version.expiresAt !== undefined && hasPassed(version.expiresAt);
+    const click = () => {
+        const earlier = { ...entryIn(version), ...hasExpired && { expiresAt: null } };
+        restore(earlier.value, earlier);
+        scrollTo({ top: 0 });
+    };
+    return (
+        <button type="button" class="quiet" onClick={click}>
+            Put this back{marks[version.rollout ?? ''] !== undefined && ' anyway'}{hasExpired && ' without its expiry'}
+        </button>
+    );
+}
+
 /** Whether the version before a revision is known to have been served. A key that did not exist before counts as served. */
 export async function wasServedBefore(keyspace: string, id: KeyId, revision: number, stop: AbortSignal): Promise<boolean> {
     let before: number | undefined = revision;
@@ -70,7 +100,7 @@ interface HistoryProps {
     revision: number;
 
     /** Null where nothing may be changed. */
-    restore: ((value: Uint8Array) => void) | null;
+    restore: ((value: Uint8Array, earlier: Entry) => void) | null;
 
     /** A version in words. Its difference is then folded. */
     describe?: (value: Uint8Array) => ComponentChildren;
@@ -82,15 +112,18 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
     const [problem, setProblem] = useState<Problem | null>(null);
     const load = async (before: number | null, stop?: AbortSignal) => {
         try {
-            // Each searches for a bounded time, and may find nothing in it.
+            // Each searches for a bounded time, and may find nothing in it. It also ends at a large value.
             let part: Part = { versions: [] };
             let next = before;
-            for (let question = 0; question < maxQuestions && part.versions.length === 0 && (question === 0 || next !== null); question++) {
+            const found: Version[] = [];
+            const isShort = () => found.length === 0 || found.at(-1)!.length !== undefined;
+            for (let question = 0; question < maxQuestions && isShort() && (question === 0 || next !== null); question++) {
                 part = await get<Part>(`v1/${keyspace}/${id}?history&limit=${pageSize}${next === null ? '' : `&before=${next}`}`, stop);
+                found.push(...part.versions);
                 next = part.before ?? null;
             }
 
-            setVersions(old => before === null ? part.versions : [...old, ...part.versions]);
+            setVersions(old => before === null ? found : [...old, ...found]);
             setLast(part);
             setProblem(null);
         } catch (error) {
@@ -126,7 +159,13 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
             <ol>
                 {versions.slice(0, last?.before === undefined || versions.length < 2 ? undefined : -1).map((version, i) => {
                     const value = valueOf(version);
-                    const difference = <Difference old={valueOf(versions[i + 1])} next={value} limit={describe ? undefined : 12} />;
+
+                    // Only the page of a key can put back a value that is too large to describe.
+                    const isBack = version.revision !== revision && (value !== null || (version.length !== undefined && !describe));
+                    const replaced = versions[i + 1]?.length;
+                    const difference = replaced !== undefined && value === null
+                        ? <p class="none">Deleted a value of {size(replaced)}.</p>
+                        : <Difference old={valueOf(versions[i + 1])} next={value} limit={describe ? undefined : 12} />;
                     const body = describe === undefined ? difference
                         : <>
                             {value === null ? <p>Deleted.</p> : describe(value)}
@@ -138,11 +177,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                                 <b>Revision {count(version.revision)}</b>
                                 <span>{version.committedAt && <time dateTime={version.committedAt}>{moment(version.committedAt)}</time>}{version.principal && <> by <ShownWriter of={version.principal} /></>}</span>
                                 <span class="grow" />
-                                {restore !== null && value !== null && version.revision !== revision && (
-                                    <button type="button" class="quiet" onClick={() => restore(value)}>
-                                        {marks[version.rollout ?? ''] === undefined ? 'Put this back' : 'Put this back anyway'}
-                                    </button>
-                                )}
+                                {restore !== null && isBack && <PutBack version={version} restore={restore} />}
                                 {restore !== null && version.committedAt !== undefined && (
                                     <a href={to.audit(version.rollout ? keyspace.replace(/\.next$/, '') : keyspace, '', { undo: `${version.revision}` })}
                                         aria-label={`Undo the whole change of revision ${version.revision}`}>Undo the whole change</a>
@@ -150,6 +185,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                             </div>
                             <Mark of={version} />
                             {version.length === undefined ? body : <p class="none">{size(version.length)}, too much to show.</p>}
+                            <Extras of={entryIn(version)} />
                         </li>
                     );
                 })}

@@ -68,6 +68,12 @@ export function HubPage() {
                         </tbody>
                     </table>
                 )}
+                {isCurrent && hub !== null && !canDecide(hub) && (
+                    <p class="soft">
+                        No member can be repaired or removed now. That needs a majority of the members, with a leader.
+                        Start the members that are down. <a href="#/manual/troubleshooting/quicksilvernoleader">What else to do</a>
+                    </p>
+                )}
             </section>
             <Failure problem={problem} />
             {asked && (
@@ -81,6 +87,18 @@ export function HubPage() {
     );
 }
 
+/** With these a member still tells its state, but does not take part in the hub. */
+const absences = ['MemberWithoutLeader', 'StorageFailed', 'OtherCluster'];
+
+const downOf = (hub: HubSummary): string[] => hub.members.filter(
+    name => hub.missing.includes(name) || hub.faults.some(fault => fault.node === name && absences.includes(fault.kind)));
+
+/** A leader that has just lost its majority still calls itself so. */
+const canDecide = (hub: HubSummary): boolean => hub.leader !== null && 2 * downOf(hub).length < hub.members.length;
+
+/** Whether the hub repairs or removes a member without force, as MembershipRules.cs decides it. */
+const maySpare = (hub: HubSummary, name: string): boolean => canDecide(hub) && hub.members.length > 2 && downOf(hub).includes(name);
+
 interface MemberProps {
     name: string;
     region: string;
@@ -90,12 +108,11 @@ interface MemberProps {
     ask: (action: Action) => void;
 }
 
-/** Repair and removal are for members that are not well: the hub refuses both for others, unless `qs` insists. */
 function Member({ name, region, node, hub, ask }: MemberProps) {
     const { level, text } = stateOfMember(hub, name);
-    const isMember = hub?.members.includes(name) === true;
-    const isWell = isMember && node?.level === 'ok' && !hub.missing.includes(name);
-    const isUnwell = isMember && !isWell && level !== 'ok';
+    const mayLead = hub !== null && canDecide(hub) && hub.leader !== name && hub.members.includes(name) && node?.level === 'ok'
+        && !downOf(hub).includes(name);
+    const isSpare = hub !== null && maySpare(hub, name);
     return (
         <tr>
             <NameCell name={name} address={node && to.node(region, name)} />
@@ -105,9 +122,9 @@ function Member({ name, region, node, hub, ask }: MemberProps) {
             <td class="n more">{node ? duration(node.uptimeSeconds) : '-'}</td>
             {me.value?.mayWrite && may('SteerCluster') && (
                 <td class="actions"><div>
-                    {isWell && hub.leader !== name && <button type="button" onClick={() => ask('transfer')}>Make leader</button>}
-                    {isUnwell && <button type="button" onClick={() => ask('repair')}>Repair</button>}
-                    {isUnwell && <button type="button" onClick={() => ask('remove')}>Remove</button>}
+                    {mayLead && <button type="button" onClick={() => ask('transfer')}>Make leader</button>}
+                    {isSpare && <button type="button" onClick={() => ask('repair')}>Repair</button>}
+                    {isSpare && <button type="button" onClick={() => ask('remove')}>Remove</button>}
                 </div></td>
             )}
         </tr>

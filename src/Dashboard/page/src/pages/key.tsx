@@ -78,7 +78,7 @@ function useKey(keyspace: string, id: KeyId): Key {
 export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: KeyId }) {
     const { name, source: keyspace } = open;
     const { value: latest, problem, again, tell } = useKey(keyspace, id);
-    const [restored, setRestored] = useState<Uint8Array | null>(null);
+    const [restored, setRestored] = useState<Entry | null>(null);
     const [saved, setSaved] = useState(0);
     const entry = latest?.entry ?? null;
     const folders = foldersOf(id);
@@ -121,7 +121,7 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
                         {!open.isStaged && may('SeeCluster')
                             && <Everywhere keyspace={keyspace} id={id} revision={entry?.revision ?? 0} saved={saved} />}
                     </aside>
-                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? setRestored : null} />
+                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? (_, earlier) => setRestored(earlier) : null} />
                 </div>
             )}
         </>

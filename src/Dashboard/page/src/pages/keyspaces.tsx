@@ -5,7 +5,7 @@ import { createKeyspace, deleteKeyspace } from '../data';
 import { count, duration, many, moment, size } from '../format';
 import { editableOf, homeOf, type Keyspace, listKeyspaces, may } from '../keyspace';
 import { Badge } from '../look';
-import { asProblem, Confirm, Failure } from '../parts';
+import { asProblem, Command, Confirm, Failure } from '../parts';
 import { go, route, to } from '../router';
 import { plainKey } from '../shown';
 
@@ -19,6 +19,7 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
     const [next, setNext] = useState<string | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
     const [gone, setGone] = useState<string | null>(null);
+    const [deleted, setDeleted] = useState<string | null>(null);
     const owner = useRef<AbortController | null>(null);
     const prefix = decodeURIComponent(route.value.query.get('prefix') ?? '');
 
@@ -58,6 +59,11 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
     const shown = !isForFlags ? own : own
         .filter(one => one.readable.length > 0 && !one.name.startsWith('quicksilver.'))
         .toSorted((one, other) => Number(other.hasFlags) - Number(one.hasFlags));
+    const remove = async (name: string) => {
+        await deleteKeyspace(name);
+        setDeleted(name);
+        await load(null);
+    };
     const mayDelete = !isForFlags && shown.some(one => one.mayDelete);
     return (
         <main>
@@ -76,6 +82,9 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
                 <span class="soft">{found !== null && (next === null ? many(shown.length, 'keyspace') : `the first ${count(shown.length)}`)}</span>
             </form>
             <Failure problem={problem} />
+            {deleted !== null && (
+                <div class="notice ok" role="status"><p>The keyspace {deleted} is deleted. <WayBack keyspace={deleted} /></p></div>
+            )}
             {found === null ? problem === null && <p class="none">Reading …</p> : (
                 <table class="keyspaces">
                     <thead>
@@ -108,13 +117,21 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
             {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>Show more</button>}
             {isCreating && <NewKeyspace proposal={isThere ? '' : prefix} isForFlags={isForFlags} close={() => setCreating(false)} />}
             {gone !== null && (
-                <Confirm title={`Delete ${gone}`} word={gone} action="Delete" close={() => setGone(null)} act={() => deleteKeyspace(gone).then(() => load(null))}>
-                    <p>All its keys are deleted, in every region. This cannot be taken back.</p>
+                <Confirm title={`Delete ${gone}`} word={gone} action="Delete" close={() => setGone(null)} act={() => remove(gone)}>
+                    <p>All its keys are deleted, in every region.</p>
+                    <p><WayBack keyspace={gone} /></p>
                 </Confirm>
             )}
         </main>
     );
 }
+
+const WayBack = ({ keyspace }: { keyspace: string }) => (
+    <>
+        As long as the deletion is in the hub's change log, an administrator can bring the keys back, without their history:{' '}
+        <Command line={`qs keyspace undelete ${keyspace}`} />
+    </>
+);
 
 export function NewKeyspace({ proposal, isForFlags, close }: { proposal: string; isForFlags: boolean; close: () => void }) {
     const [name, setName] = useState(proposal);

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { changeSignIn, get, isLeaving, me, post, type Problem, signInNote, whoAmI } from '../api';
-import { dropDrafts, hasDrafts, keepDrafts, mayLeave, store, stored } from '../kept';
+import { dropDrafts, hasDrafts, keepDrafts, leaveQuietly, mayLeave, mayLeaveView, store, stored } from '../kept';
 import { useLoaded } from '../load';
 import { asProblem, Command, Failure } from '../parts';
 import { go } from '../router';
@@ -37,6 +37,10 @@ export function SignInPage({ failure }: { failure: Problem | null }) {
     const [problem, setProblem] = useState(failure);
     const ways = useLoaded(stop => get<{ issuer: string | null; hasKeys: boolean }>('signin/issuer', stop), [], checkSeconds);
     const issuer = ways.value?.issuer;
+    const leave = () => {
+        store('view', location.hash);
+        leaveQuietly();
+    };
     if (isLeaving.value) {
         return <main class="signin"><p class="brand">Quicksilver</p><h1>Renewing your sign-in</h1></main>;
     }
@@ -56,7 +60,7 @@ export function SignInPage({ failure }: { failure: Problem | null }) {
                     <p>Use your company account to see and change your flags and settings.</p>
                     {/* A draft that cannot be stored stays in this tab, and the sign-in gets another one. */}
                     <a class="button main" href="signin/start" target={mayLeave() ? '_self' : '_blank'}
-                        onClick={() => store('view', location.hash)}>Sign in with {issuer}</a>
+                        onClick={leave}>Sign in with {issuer}</a>
                     {ways.value!.hasKeys && (
                         <details><summary>Use a key instead</summary><KeyForm label="Your key" isMain={false} fail={setProblem} /></details>
                     )}
@@ -110,7 +114,10 @@ async function actAs(principal: string): Promise<void> {
 export function Who() {
     const [problem, setProblem] = useState<Problem | null>(null);
     const { name, principals, actsAs, mayWrite, version } = me.value!;
-    const run = (change: Promise<void>) => void change.then(() => location.reload(), error => setProblem(asProblem(error)));
+    const run = (change: Promise<void>) => void change.then(() => {
+        leaveQuietly();
+        location.reload();
+    }, error => setProblem(asProblem(error)));
     return (
         <span class="who" title={`Version ${version}`}>
             {!mayWrite && <span class="tag">read only</span>}
@@ -122,7 +129,7 @@ export function Who() {
                     {principals.map(principal => <option key={principal} value={principal}>Only {principal}</option>)}
                 </select>
             )}
-            {principals.length > 0 && <button onClick={() => run(signOut())}>Sign out</button>}
+            {principals.length > 0 && <button onClick={() => mayLeaveView() && run(signOut())}>Sign out</button>}
             {problem !== null && <span class="bad" role="alert"> {problem.message}</span>}
         </span>
     );

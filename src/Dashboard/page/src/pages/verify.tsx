@@ -17,7 +17,7 @@ interface Compared {
 
 const pageSize = 100;
 
-export function ComparePage() {
+export function VerifyPage() {
     const [found, setFound] = useState<Compared[]>([]);
     const [state, setState] = useState<'new' | 'running' | 'done' | 'broken'>('new');
     const [problem, setProblem] = useState<Problem | null>(null);
@@ -56,12 +56,12 @@ export function ComparePage() {
     const equal = found.filter(node => rank(node) === 2).length;
     return (
         <main>
-            <h1>Compare all nodes</h1>
+            <h1>Verify that all nodes have the same data</h1>
             <p>Reads all data of each node at one revision, and says whether it is the same. On large clusters this takes minutes and much of their disks. The same as <Command line="qs verify" /></p>
             <div class="buttons left">
                 {state === 'running'
                     ? <button type="button" onClick={() => owner.current!.abort()}>Stop</button>
-                    : <button type="button" class="main" onClick={() => void run()}>{state === 'new' ? 'Compare' : 'Compare again'}</button>}
+                    : <button type="button" class="main" onClick={() => void run()}>{state === 'new' ? 'Verify' : 'Verify again'}</button>}
             </div>
             <Failure problem={problem} />
             {state !== 'new' && (
