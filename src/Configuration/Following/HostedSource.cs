@@ -37,6 +37,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
             plan.Validators.Find(registered, services);
+            plan.Monitors.Find(registered, services);
             return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }

@@ -36,6 +36,8 @@ internal sealed record SourcePlan(
 
     public OptionsValidators Validators { get; } = new();
 
+    public OptionsMonitors Monitors { get; } = new();
+
     public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier) =>
         Of(keyspace, options, () => ConfiguredConnection.Of(earlier), earlier as IConfigurationRoot);
 

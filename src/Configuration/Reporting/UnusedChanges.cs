@@ -49,6 +49,11 @@ internal sealed class UnusedChanges
     /// <summary>Of the state that was applied last. The first state is not a change.</summary>
     private long _revision = long.MaxValue;
 
+    private volatile CountedReads? _counted;
+
+    /// <summary>The reads of one thread, which are not yet known to be uses.</summary>
+    private sealed record CountedReads(int Thread, Dictionary<TrackedChange, int> Counts, int Increment);
+
     /// <summary>To be called before the application can read the state, or a read in between would be missed.</summary>
     /// <param name="describe">Gets the rows that have changed. Those that it leaves out count as used.</param>
     public void OnApplying(KeyspaceState state, Func<Row[], IEnumerable<TrackedChange>> describe)
@@ -65,12 +70,39 @@ internal sealed class UnusedChanges
         Volatile.Write(ref _unread, unread.Count > 0 ? unread : null);
     }
 
+    /// <summary>Notifies the application of a change. Its reads in that call are uses, except for those that nothing has asked for.</summary>
+    /// <param name="repeatIdleReads">Makes these reads again.</param>
+    public void Reload(Action notify, Action repeatIdleReads)
+    {
+        var counted = _counted = new(Environment.CurrentManagedThreadId, [], 1);
+        try
+        {
+            notify();
+            if (counted.Counts.Count > 0)
+            {
+                _counted = counted with { Increment = -1 };
+                repeatIdleReads();
+            }
+        }
+        finally
+        {
+            _counted = null;
+            foreach (var (change, _) in counted.Counts.Where(pair => pair.Value > 0))
+            {
+                change.MarkUsed();
+            }
+        }
+    }
+
     /// <summary>On the path of each read of a setting, and of each evaluation of a flag.</summary>
     public void OnRead(string name)
     {
         if (Volatile.Read(ref _unread) is { } unread && unread.TryGetValue(name, out var changes))
         {
-            Array.ForEach(changes, static change => change.MarkUsed());
+            foreach (var change in changes)
+            {
+                OnRead(change);
+            }
         }
     }
 
@@ -81,8 +113,20 @@ internal sealed class UnusedChanges
         {
             if (!change.IsUsed && change.AddedOrRemoved.Any(path => section is null || SettingsMap.IsWithin(path, section)))
             {
-                change.MarkUsed();
+                OnRead(change);
             }
+        }
+    }
+
+    private void OnRead(TrackedChange change)
+    {
+        if (_counted is { } counted && counted.Thread == Environment.CurrentManagedThreadId)
+        {
+            counted.Counts[change] = counted.Counts.GetValueOrDefault(change) + counted.Increment;
+        }
+        else
+        {
+            change.MarkUsed();
         }
     }
 

@@ -237,7 +237,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         try
         {
             _reloadFailure = null;
-            Notify();
+            _unused.Reload(Notify, _plan.Monitors.RepeatIdleBindings);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

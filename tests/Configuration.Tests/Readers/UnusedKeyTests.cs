@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Primitives;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.AspNetCore;
 using Quicksilver.Client.Protocol;
@@ -148,7 +149,7 @@ public sealed class UnusedKeyTests(SharedCluster shared)
 
         await ring.PushAsync([.. Rows(2), ("eu/Layer", "3"), ("all/Names/new", "x"), ("all/Deleted", null), ("eu/Base", null)]);
         Assert.Equal(
-            "all/Bind/Size all/Index all/Layer all/Leaf.json all/Names/new all/Once/Size all/Same.json all/Section/Size",
+            "all/Bind/Size all/Index all/Layer all/Leaf.json all/Monitor/Size all/Names/new all/Once/Size all/Same.json",
             await UnusedAsync(ring));
 
         using var scope = app.Get<IServiceScopeFactory>().CreateScope();
@@ -170,6 +171,38 @@ public sealed class UnusedKeyTests(SharedCluster shared)
         // The key eu/Layer hides this one.
         await ring.PushAsync(("all/Layer", "9"));
         Assert.Contains("all/Layer", await UnusedAsync(ring), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Options_that_a_monitor_binds_again_are_used_only_if_the_application_gets_them()
+    {
+        var ring = new StagedKeyspace(shared.Cluster, "monitored");
+        (string, string?)[] Rows(int n) => [.. ((string[])["Asked", "Callback", "Heard", "Kept", "Start", "Twice"]).Select(key => ($"{key}/Size", $"{n}"))];
+        await ring.CreateAsync([.. Rows(1)]);
+        using var app = new App("", builder =>
+        {
+            builder.AddQuicksilverConfiguration("monitored", ReaderApp.Source(ring.Url, ""));
+            builder.Services.AddOptions<Fixed>().BindConfiguration("Start").Validate(start => start.Size > 0).ValidateOnStart();
+            builder.Services.AddOptions<Fixed>("twice").BindConfiguration("Twice").BindConfiguration("Twice").ValidateOnStart();
+            builder.Services.AddOptions<Fixed>("callback").BindConfiguration("Callback").ValidateOnStart();
+            builder.Services.AddOptions<Fixed>("asked").BindConfiguration("Asked").ValidateOnStart();
+            builder.Services.AddOptions<Fixed>("kept").BindConfiguration("Kept");
+            builder.Services.AddOptions<Shop>().BindConfiguration("Heard").ValidateOnStart();
+        });
+        var (monitor, heard) = (app.Get<IOptionsMonitor<Fixed>>(), 0);
+        var (start, kept) = (app.Get<IOptions<Fixed>>(), monitor.Get("kept"));
+        Assert.Equal(1, start.Value.Size);
+        using var listener = app.Get<IOptionsMonitor<Shop>>().OnChange(shop => heard = shop.Size);
+        using var callback = ChangeToken.OnChange(app.Settings.GetReloadToken, () => _ = app.Settings["Callback:Size"]);
+        await ring.NextReportsAsync();
+
+        for (var size = 2; size <= 3; size++)
+        {
+            await ring.PushAsync(Rows(size));
+            Assert.Equal("Asked/Size Kept/Size Start/Size Twice/Size", await UnusedAsync(ring));
+            Assert.Equal((size, size, 1, 1), (monitor.Get("asked").Size, heard, start.Value.Size, kept.Size));
+            Assert.Equal("Kept/Size Start/Size Twice/Size", await UnusedAsync(ring));
+        }
     }
 
     [Fact]
