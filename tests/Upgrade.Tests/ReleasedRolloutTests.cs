@@ -50,7 +50,10 @@ public sealed class ReleasedRolloutTests
 
         // One step at the baseline, and one at today's level.
         await PassRingAsync(1);
+        Assert.Null((await rollouts.ReadAsync("running", ReadOptions.Linearizable, Stop)).Plan!.IsStrict);
         await RaiseLevelAsync(cluster, admin);
+        await rollouts.FollowAsync("running", Stop).FirstAsync(state => state.Plan!.IsStrict == true, Stop).AsTask()
+            .WaitAsync(Eventually.Deadline, Stop);
         await PassRingAsync(2);
         Assert.Equal("new", await PriceAsync(admin, "running.stable"));
 
@@ -96,7 +99,9 @@ public sealed class ReleasedRolloutTests
         await using var hub = cluster.Administrator;
         Assert.Contains("qs access certificates", await hub.UpgradeAsync(Eventually.Deadline, Stop), StringComparison.Ordinal);
         await admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(CertificateRow.Key, "all", cancellation: Stop);
-        Assert.Null(await hub.UpgradeAsync(Eventually.Deadline, Stop));
+        await using var qs = cluster.StartQs(Hub, "hub", "upgrade", "--timeout", "60");
+        Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
+        Assert.Matches("plan of 'held' is now strict(?s:.*)plan of 'running' is now strict", qs.Errors);
     }
 
     private static async Task<string> PriceAsync(QuicksilverClient client, string keyspace) =>
