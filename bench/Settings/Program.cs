@@ -11,6 +11,12 @@ using Quicksilver.Hosting;
 using Quicksilver.Model;
 
 const int Port = 24_700;
+if (args is ["--serve", var node, var served])
+{
+    await Quicksilver.Settings.Requests.ServeAsync(node, served);
+    return;
+}
+
 var ofRequests = args is ["--requests", ..];
 var hasMode = args is ["--requests" or "--segments" or "--reads", ..];
 if (!int.TryParse(args.Skip(hasMode ? 1 : 0).FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)

@@ -16,6 +16,17 @@ internal static class Requests
 {
     private const string Action = "/Banner/Show";
 
+    private const string Throwing = "/throwing";
+
+    /// <summary>Runs one application until its input ends.</summary>
+    public static async Task ServeAsync(string node, string keyspace)
+    {
+        using var http = new HttpClient { BaseAddress = new(node) };
+        await using var app = await StartAsync(http, keyspace);
+        Console.WriteLine(app.Urls.Single());
+        await Console.In.ReadToEndAsync();
+    }
+
     public static async Task MeasureAsync(HttpClient node, string gateway, int pairs)
     {
         foreach (var keyspace in (string[])["plain", "staged"])
@@ -25,7 +36,9 @@ internal static class Requests
         }
 
         await RunAsync("artifacts/bin/Quicksilver.Cli/release/qs", $"rollout set staged --ring hub --gateway {gateway}");
-        await using WebApplication plain = await StartAsync(node, "plain"), staged = await StartAsync(node, "staged");
+        await CompareThrowingAsync(node, pairs);
+        await using WebApplication plainApp = await StartAsync(node, "plain"), stagedApp = await StartAsync(node, "staged");
+        var (plain, staged) = (plainApp.Urls.Single(), stagedApp.Urls.Single());
         await RateAsync(plain, seconds: 10);
         await RateAsync(staged, seconds: 10);
         await CompareAsync(plain, staged, pairs, "staged to plain");
@@ -46,7 +59,24 @@ internal static class Requests
         await CompareAsync(plain, staged, pairs, "the same if both have ASP.NET Core's metric turned on");
     }
 
-    private static async Task CompareAsync(WebApplication plain, WebApplication staged, int pairs, string what, string path = "/")
+    /// <summary>Each application has its own process, because the runtime raises the event for all exceptions of a process.</summary>
+    private static async Task CompareThrowingAsync(HttpClient node, int pairs)
+    {
+        Process Start(string keyspace) => Process.Start(new ProcessStartInfo(Environment.ProcessPath!, $"--serve {node.BaseAddress} {keyspace}")
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true,
+        })!;
+
+        using Process one = Start("plain"), other = Start("staged");
+        var (plain, staged) = ((await one.StandardOutput.ReadLineAsync())!, (await other.StandardOutput.ReadLineAsync())!);
+        await Task.WhenAll(RateAsync(plain, seconds: 15, Throwing), RateAsync(staged, seconds: 15, Throwing));
+        await CompareAsync(plain, staged, pairs, "staged to plain if each request throws and handles an exception", Throwing);
+        one.StandardInput.Close();
+        other.StandardInput.Close();
+        await Task.WhenAll(one.WaitForExitAsync(), other.WaitForExitAsync());
+    }
+
+    private static async Task CompareAsync(string plain, string staged, int pairs, string what, string path = "/")
     {
         List<(double Plain, double Staged)> rates = [];
         for (var pair = 0; pair < pairs; pair++)
@@ -72,13 +102,24 @@ internal static class Requests
         var app = builder.Build();
         app.MapControllerRoute("actions", "{controller}/{action}");
         app.MapGet("/", (IConfiguration settings) => settings["Banner"]);
+        app.MapGet(Throwing, (IConfiguration settings) =>
+        {
+            try
+            {
+                return int.Parse(settings["Banner"]!, CultureInfo.InvariantCulture);
+            }
+            catch (FormatException)
+            {
+                return 0;
+            }
+        });
         await app.StartAsync();
         return app;
     }
 
-    private static async Task<double> RateAsync(WebApplication app, int seconds, string path = "/")
+    private static async Task<double> RateAsync(string url, int seconds, string path = "/")
     {
-        var output = await RunAsync("wrk", $"--threads 1 --connections 64 --duration {seconds}s {app.Urls.Single()}{path}");
+        var output = await RunAsync("wrk", $"--threads 1 --connections 64 --duration {seconds}s {url}{path}");
         return double.Parse(Regex.Match(output, @"Requests/sec:\s*(\S+)").Groups[1].Value, CultureInfo.InvariantCulture);
     }
 

@@ -39,8 +39,8 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         builder.AddQuicksilverConfiguration(keyspace, options =>
             (options.StartTimeout, options.ReportPeriod, options.ReportRequests) = (Eventually.Deadline, TimeSpan.FromMilliseconds(200), reportsRequests));
         await using var app = builder.Build();
-        app.MapGet("/{number}", (int number) => number < 2 ? throw new InvalidOperationException() : "");
-        app.MapGet("/healthz/ready", () => "");
+        app.MapGet("/{number}", (int number) => number < 2 ? Tearoom.Kitchen.Throw() : Task.CompletedTask);
+        app.MapGet("/healthz", () => "");
         app.UseWebSockets();
         app.MapGet("/socket", async (HttpContext call) =>
         {
@@ -51,7 +51,7 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         await MoreReportsAsync(recorder);
 
         using var http = new HttpClient { BaseAddress = new(app.Urls.Single()) };
-        foreach (var path in (string[])["0", "1", "2", "3", "no/such/page", "healthz/ready"])
+        foreach (var path in (string[])["0", "1", "2", "3", "no/such/page", "healthz"])
         {
             (await http.GetAsync(new Uri(path, UriKind.Relative), Stop)).Dispose();
         }
@@ -59,6 +59,7 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         await MoreReportsAsync(recorder);
         await CountedAsync(recorder, expected);
         Assert.Equal(expected is null ? "" : "GET /{number} 4 2 0, other requests 1 0 1", OperationsOf(recorder));
+        Assert.Equal(expected is not null, recorder.Reports.Any(report => $"{report}".Contains("in Tearoom.Kitchen.Throw", StringComparison.Ordinal)));
 
         // A WebSocket counts as answered while it is still open.
         using var socket = new ClientWebSocket();

@@ -150,6 +150,7 @@ public sealed class SerializerTests : IDisposable
         {
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
             RecentRequests = new(5, 1), Unused = [new("sale", 7)], Reasons = ReaderReasons.FailingChecks,
+            Exceptions = new("build", []),
         },
         new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
         Reader with { Reasons = ReaderReasons.Other | ReaderReasons.CatchingUp },
@@ -159,8 +160,9 @@ public sealed class SerializerTests : IDisposable
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
         new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new() }], true)
         {
-            Pace = new() { Successes = 6 },
+            Pace = new() { Successes = 6 }, Exceptions = [new("FormatException in Cart.Add", new(9, 2), new(5, 1), default)],
         },
+        new ThrownExceptions("build", ["FormatException in Cart.Add"]),
         new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1, 3),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true, Kind = ProblemKind.Lagging, Subject = "shop" },
         default(NodeSample) with { LagRevisions = 1 },

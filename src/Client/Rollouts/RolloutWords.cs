@@ -17,6 +17,8 @@ internal static class RolloutWords
         { Phase: RolloutPhase.Copying or RolloutPhase.Finishing, Waiting: { } what } => $"the next copy of the change waits for {what}",
         { Phase: RolloutPhase.Copying } => $"copying the change to ring {state.Ring}",
         { Phase: RolloutPhase.Baking, Waiting: { } what } => $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and waits for {what}",
+        { IsInDoubt: true, Operations: [{ IsException: true } kind, ..] } =>
+            $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and bakes, but application {kind.Application} throws {kind.Operation}",
         { IsInDoubt: true } => $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and bakes, but more requests fail than before",
         { Phase: RolloutPhase.Baking, Doubts: [{ IsHarm: true }, ..] } =>
             $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and bakes, with doubts",
@@ -49,6 +51,8 @@ internal static class RolloutWords
 
     public static string Describe(OperationEvidence operation) => operation switch
     {
+        { IsException: true, Verdict: OperationVerdict.Broken } => "keeps coming",
+        { IsException: true } => operation.Verdict == OperationVerdict.Suspect ? "may be new" : "new",
         { Verdict: OperationVerdict.Broken } => "broken",
         { Verdict: OperationVerdict.Shared } => "worse everywhere",
         { Verdict: OperationVerdict.Rising } => "worse",
@@ -72,7 +76,8 @@ internal static class RolloutWords
         : AdviceFor(name);
 
     private static string AdviceForCollapse(string name, RolloutState state) => !state.Rejected!.HasCollapsed ? ""
-        : $" If the change is meant to turn those callers away, run '{RolloutDecisions.CommandToAccept(name, state)}'.";
+        : $" If the change is meant to {(state.Operations is [{ IsException: true }, ..] ? "cause that exception" : "turn those callers away")}, "
+            + $"run '{RolloutDecisions.CommandToAccept(name, state)}'.";
 
     /// <summary>What ends any hold.</summary>
     public static string AdviceFor(string name) =>

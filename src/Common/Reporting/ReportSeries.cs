@@ -59,7 +59,8 @@ internal sealed class ReportSeries(ReaderParts first, TimeSpan period, TimeProvi
         stop.ThrowIfCancellationRequested();
         var (report, hasNewCause) = Describe(parts, failing);
         var (requests, operations) = _requests?.Counter.Read() ?? (default, []);
-        var delivery = await SendAsync(node, report with { Requests = requests, Operations = operations }).ConfigureAwait(false);
+        report = report with { Requests = requests, Operations = operations, Exceptions = _requests?.Exceptions.Read() };
+        var delivery = await SendAsync(node, report).ConfigureAwait(false);
         CountRequests(parts);
         (_hasReported, _hasCrashed) = (true, false);
         foreach (var part in parts.All)

@@ -5,7 +5,7 @@ using System.Text;
 namespace Quicksilver.Model;
 
 /// <summary>A report, whichever transport carries it. Invariant: as JSON, it fits into 8 KiB.</summary>
-/// <remarks>That leaves out its operations and its unused keys, which are sent only to a node that asks for them.</remarks>
+/// <remarks>That leaves out its operations, exceptions and unused keys, which are sent only to a node that asks for them.</remarks>
 internal sealed record StateReport(string Id, string Name, string Application, string[] Prefixes)
 {
     public const int MaxNameLength = 100;
@@ -41,6 +41,9 @@ internal sealed record StateReport(string Id, string Name, string Application, s
 
     /// <summary>The requests that no earlier report has carried.</summary>
     public OperationFigures[] Operations { get; init; } = [];
+
+    /// <summary>Null while the reader does not count.</summary>
+    public ExceptionFigures? Exceptions { get; init; }
 
     /// <summary>The newest change first, and then by key, so that all instances list the same keys.</summary>
     public UnusedChange[] Unused { get; init; } = [];

@@ -70,10 +70,7 @@ internal sealed record EndpointName(string Name, EndpointKind Kind = EndpointKin
     private static bool HasParameter(string path, string name) =>
         path.Split('{').Skip(1).Any(parameter => parameter.Split('}', '=', ':', '?')[0].Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    private static bool IsProbe(string path)
-    {
-        var segments = path.Trim('/').Split('/');
-        return segments[0] is "health" or "healthz" or "alive" or "livez" or "readyz" or "metrics"
-            || segments is ["ready" or "live"] or [.., "healthz" or "livez" or "readyz"] or ["api", "health"];
-    }
+    /// <summary>Only whole routes: an application can have operations below or beside them, such as /health/quote.</summary>
+    private static bool IsProbe(string path) => path.TrimEnd('/')
+        is "/health" or "/healthz" or "/alive" or "/livez" or "/readyz" or "/ready" or "/live" or "/api/health" or "/metrics";
 }

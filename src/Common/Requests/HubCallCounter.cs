@@ -16,9 +16,6 @@ namespace Quicksilver.Model;
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "SignalR uses these members itself.")]
 internal class HubCallCounter : DispatchProxy
 {
-    /// <summary>The operation of Blazor Server: each start and navigation of a circuit succeeds, and each crash fails.</summary>
-    public const string Circuits = "Blazor circuits";
-
     private const string Core = ", Microsoft.AspNetCore.SignalR.Core";
     private const string BlazorHub = "Microsoft.AspNetCore.Components.Server.ComponentHub";
 
@@ -80,7 +77,7 @@ internal class HubCallCounter : DispatchProxy
     {
         if (method.ReflectedType?.FullName == BlazorHub)
         {
-            return method.Name is "StartCircuit" or "OnLocationChanged" ? new(Circuits, IsLongLived: false) : null;
+            return null;
         }
 
         // A method that reads a stream lasts as long as its caller likes. One that returns a stream ends before the first item.

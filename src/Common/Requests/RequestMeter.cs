@@ -4,7 +4,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Gives a <see cref="RequestCounter"/> the requests of one host, from what its frameworks publish. While nothing listens, they do not
-/// measure.
+/// measure. It also listens for the exceptions of that host.
 /// </summary>
 internal sealed class RequestMeter : IDisposable
 {
@@ -19,8 +19,10 @@ internal sealed class RequestMeter : IDisposable
 
         // It is null outside the requests of this host. Some events come from all hosts of the process.
         var current = new AsyncLocal<OpenRequest?>();
+        Exceptions = ExceptionListener.Start(host.Meters, current);
         _listeners =
         [
+            Exceptions,
             RoutingListener.Start(host.Diagnostics, Counter, current),
             new GrpcFailureListener(current),
             ComponentEventListener.Start(Counter, current),
@@ -31,6 +33,8 @@ internal sealed class RequestMeter : IDisposable
     }
 
     public RequestCounter Counter { get; }
+
+    public ExceptionListener Exceptions { get; }
 
     public void Dispose()
     {

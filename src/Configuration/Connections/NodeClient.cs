@@ -78,7 +78,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     }
 
     /// <summary>Returns whether the keyspace is to be loaded again, and which optional fields the node wants.</summary>
-    public async Task<(bool MustReload, bool IsRing, bool IsStaged)> ReportAsync(
+    public async Task<(bool MustReload, bool IsRing, bool IsStaged, bool WantsExceptions)> ReportAsync(
         string json, ReaderReasons reasons, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
@@ -91,7 +91,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
         var root = answer.RootElement;
         bool Has(string field) => root.TryGetProperty(field, out _);
-        return (root.GetProperty("reload").GetBoolean(), Has("listUnused"), Has("countOperations"));
+        return (root.GetProperty("reload").GetBoolean(), Has("listUnused"), Has("countOperations"), Has("listExceptions"));
     }
 
     private async Task<HttpResponseMessage> SendAsync(

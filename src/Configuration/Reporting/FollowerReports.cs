@@ -23,6 +23,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     private long? _reloadedAt;
     private bool _isFailing;
     private bool _wantsDetails;
+    private bool _wantsExceptions;
     private bool _isLogged;
 
     /// <param name="reload">Makes the follower load the keyspace again.</param>
@@ -96,7 +97,8 @@ internal sealed class FollowerReports : IReportSource, IDisposable
                 (_client, _openedFor, _openedAt, _isFailing) = (_access.Open(node), target, _plan.Time.GetTimestamp(), false);
             }
 
-            (var mustReload, _wantsDetails, IsStaged) = await _client.ReportAsync(ToJson(report), report.Reasons, limit).ConfigureAwait(false);
+            (var mustReload, _wantsDetails, IsStaged, _wantsExceptions) =
+                await _client.ReportAsync(ToJson(report), report.Reasons, limit).ConfigureAwait(false);
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
             if (mustReload && !report.IsShutdown
@@ -108,10 +110,16 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
             return ReportDelivery.Accepted;
         }
+        catch (RefusedException e) when (_wantsExceptions && e.Status == HttpStatusCode.BadRequest)
+        {
+            // The same address may now lead to a node of the last release, which rejects a report with a field that it does not know.
+            _wantsExceptions = false;
+            return await SendAsync(target, report, limit).ConfigureAwait(false);
+        }
         catch (RefusedException e) when (_wantsDetails && e.Status == HttpStatusCode.RequestEntityTooLarge)
         {
             // JSON needs six bytes for a letter outside ASCII, so long names of operations and of unused keys may not fit together.
-            _wantsDetails = false;
+            (_wantsDetails, _wantsExceptions) = (false, false);
             return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -150,6 +158,11 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         if (IsStaged && report.Operations.Length > 0)
         {
             fields["operations"] = new JsonObject(report.Operations.Select(one => KeyValuePair.Create(one.Name, (JsonNode?)CountsOf(one))));
+        }
+
+        if (_wantsExceptions && report.Exceptions is { } thrown)
+        {
+            (fields["build"], fields["exceptions"]) = (thrown.Build, List(thrown.Kinds));
         }
 
         if (_wantsDetails && report.Unused.Length > 0)

@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Quicksilver.Model;
 
@@ -20,7 +19,7 @@ internal sealed class HostBinding(ReportingHost host, IServiceProvider services)
     /// <summary>As the first hosted service, so that it learns of a start that fails in the constructor of another one.</summary>
     public static void Add(IServiceCollection services, Func<IServiceProvider, ReportingHost> host)
     {
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, HostBinding>(all => new HostBinding(host(all), all).Bind(services)));
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, HostBinding>(all => new HostBinding(host(all), all).Bind()));
         HubFilterSetup.Add(services, host);
         if (GrainCallCounter.FilterType is { } filter)
         {
@@ -31,17 +30,11 @@ internal sealed class HostBinding(ReportingHost host, IServiceProvider services)
     public static HostReaders ReadersOf(IServiceCollection services) => HostReaders.Of(
         services.FirstOrDefault(service => service.ServiceType == typeof(HostBuilderContext))?.ImplementationInstance ?? services);
 
-    private HostBinding Bind(IServiceCollection registered)
+    private HostBinding Bind()
     {
         host.OnStarting(() => Array.Find(_workers, worker => worker.ExecuteTask is { IsFaulted: true })?.GetType().Name);
         host.Diagnostics = services.GetService<DiagnosticListener>();
         host.Meters = services.GetService<IMeterFactory>();
-        if (CircuitCrashLog.IsNeededBy(registered))
-        {
-            // As a service, the provider would be removed by the application's ClearProviders.
-            services.GetService<ILoggerFactory>()?.AddProvider(new CircuitCrashLog(host));
-        }
-
         var lifetime = services.GetService<IHostApplicationLifetime>();
         lifetime?.ApplicationStarted.Register(() => host.OnStarted(FindFailingChecksAsync));
 

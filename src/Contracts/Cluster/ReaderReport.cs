@@ -62,4 +62,7 @@ internal sealed record ReaderReport(
 
     /// <summary>What its problem means. Other programs may send none.</summary>
     [Id(15)] public ReaderReasons Reasons { get; init; }
+
+    /// <summary>Null if the reader does not count exceptions.</summary>
+    [Id(16)] public ThrownExceptions? Exceptions { get; init; }
 }

@@ -39,11 +39,31 @@ internal sealed record ApplicationBaseline(int Ring, string Name, string[] Prefi
     /// <summary>True if an operation that <see cref="Paces"/> lacks has had no request in the hour before the change.</summary>
     public bool HasAllPaces { get; init; }
 
+    /// <summary>Null if they are not known.</summary>
+    public ExceptionBaseline? Exceptions { get; init; }
+
     /// <summary>True if it is from before a change that was taken back. What that change broke must not pass as an old problem.</summary>
     public bool IsKept { get; init; }
 
     /// <summary>The log time at which its ring first got a part of the change, if that was in an earlier attempt.</summary>
     public long? Since { get; init; }
+
+    /// <summary>
+    /// Updates a kept baseline. It may be days old, and traffic changes within hours. Failures that have ended since, as by a kill switch,
+    /// excuse nothing any more.
+    /// </summary>
+    public ApplicationBaseline WithPresent(ApplicationBaseline present)
+    {
+        static double RateOf(OperationBaseline one) => (one.Failing ?? one.Usual).FailureRate();
+
+        var operations = (present.Operations ?? []).ToLookup(one => one.Name);
+        return this with
+        {
+            Paces = present.Paces, HasAllPaces = present.HasAllPaces, Exceptions = present.Exceptions,
+            Requests = present.Requests?.FailureRate() < Requests?.FailureRate() ? present.Requests : Requests,
+            Operations = Operations?.Select(kept => operations[kept.Name].FirstOrDefault(one => RateOf(one) < RateOf(kept)) ?? kept).ToList(),
+        };
+    }
 
     public int SizeBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.ApplicationBaseline).Length;
 }

@@ -4,6 +4,11 @@ namespace Quicksilver.Model;
 [GenerateSerializer, Immutable, Alias("qs.OperationCount")]
 internal readonly record struct OperationCount([property: Id(0)] string Name, [property: Id(1)] RequestCount Requests);
 
+/// <summary>The kinds of exceptions that an instance has thrown since its last report.</summary>
+/// <param name="Build">The same for all instances with the same code.</param>
+[GenerateSerializer, Immutable, Alias("qs.ThrownExceptions")]
+internal sealed record ThrownExceptions([property: Id(0)] string Build, [property: Id(1)] string[] Kinds);
+
 /// <summary>What nodes have been told of one operation.</summary>
 /// <param name="Counted">All its requests. Only the difference between two of these counts has a meaning.</param>
 /// <param name="Usual">Its requests of the last hour, without the worst outage and without changes that were taken back.</param>
@@ -47,4 +52,22 @@ internal sealed record ApplicationOperations(
     /// <summary>Of all operations together. Null if it is not known.</summary>
     [Id(6)]
     public OperationPace? Pace { get; init; }
+
+    /// <summary>
+    /// The kinds of exceptions, with reports in the place of requests: a report that names a kind has failed. The empty name has all
+    /// reports. Null if the exceptions are not known.
+    /// </summary>
+    [Id(7)]
+    public OperationTotals[]? Exceptions { get; init; }
+
+    /// <summary>Adds up the kinds of several lists. Returns null if none is known, or if a kind that is not rare finds no room.</summary>
+    public static OperationTotals[]? MergeExceptions(IEnumerable<ApplicationOperations> lists, int room = int.MaxValue)
+    {
+        OperationTotals[] all =
+        [
+            .. OperationTotals.Merge(lists.SelectMany(one => one.Exceptions ?? []))
+                .OrderByDescending(one => one.Name.Length == 0 ? long.MaxValue : one.Usual.Failed),
+        ];
+        return all.Length == 0 || (all.Length > room && (room == 0 || all[room].Usual.FailureRate() > 0.01)) ? null : [.. all.Take(room)];
+    }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
@@ -34,9 +35,19 @@ internal sealed record OperationEvidence(
     /// <summary>Null if there is no doubt about it.</summary>
     public DoubtKind? Doubt { get; init; }
 
+    /// <summary>True if the operation is a kind of exception. Its requests are reports, and those that name the kind have failed.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsException { get; init; }
+
     /// <summary>The reason of a hold.</summary>
     public string Describe()
     {
+        if (IsException)
+        {
+            return $"application {Application} keeps throwing {Operation} in ring {Ring}: {WithChange.Failed} of {WithChange.Total} "
+                + $"reports had that exception with the change, and {Before.Failed} of {Before.Total} before it";
+        }
+
         var before = Before.Total > 0 ? $"and {Percent(Before)} before the change" : "and no earlier requests are known";
         var elsewhere = Elsewhere.Total > 0 ? $" ({Percent(Elsewhere)} in regions without the change)" : "";
         var requests = Operation.Length == 0 ? "requests" : $"requests to {Operation}";
@@ -49,6 +60,7 @@ internal sealed record OperationEvidence(
         var subject = Operation.Length == 0 ? Application : $"{Operation} of {Application}";
         return Verdict switch
         {
+            _ when IsException => $"application {Application} to stop throwing {Operation}, which is new since the change",
             OperationVerdict.Shared => $"{subject} to recover, which also fails in regions without the change",
             OperationVerdict.Rising => $"{subject} to recover, which has failed clearly more often than before the change",
             _ => $"more requests of {subject}, because more of them fail than before, which may still be chance",

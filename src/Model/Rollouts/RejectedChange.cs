@@ -11,7 +11,7 @@ internal sealed record RejectedKey(byte[] Key, int Hash)
 /// <param name="HasOthers">True if the change also has keys that these applications do not read.</param>
 internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole, bool HasOthers = false)
 {
-    /// <summary>True if only the strictness of the plan has taken it back.</summary>
+    /// <summary>True if a collapse or a new kind of exception has taken it back, which a person can accept.</summary>
     public bool HasCollapsed { get; init; }
 
     /// <summary>Of all keys of the change, as <see cref="RolloutState.AcceptedDigest"/>. A stored state may lack it.</summary>

@@ -10,7 +10,7 @@ internal static class RolloutDecisions
 
     public static RolloutOrder Skip(RolloutState seen) => Approve(seen) with { Overrides = OverrideKind.Bake };
 
-    /// <summary>Accepts the doubts that a ring waits with, or else a collapse.</summary>
+    /// <summary>Accepts the doubts that a ring waits with, or else a collapse and the new exceptions that the state shows.</summary>
     public static RolloutOrder Accept(RolloutState seen) => seen.AwaitsDecision
         ? Approve(seen) with { Overrides = OverrideKind.Doubts }
         : Approve(seen) with { Kind = OrderKind.Resume, Overrides = OverrideKind.Collapse };
@@ -53,7 +53,8 @@ internal static class RolloutDecisions
     {
         OrderKind.Next => order.InParts ? null : $"Keyspace '{name}' is held. Run 'qs rollout resume {name}' first.",
         _ => state.Rejected is { HasCollapsed: true } ? null
-            : $"Keyspace '{name}' is not held for a collapse, but because {state.Reason}. 'qs rollout resume {name}' tries the change again.",
+            : $"Keyspace '{name}' is not held for a collapse or a new exception, but because {state.Reason}. "
+                + $"'qs rollout resume {name}' tries the change again.",
     };
 
     private static string RefusalOfApproval(string name, RolloutState state)

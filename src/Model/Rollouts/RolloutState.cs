@@ -238,6 +238,9 @@ internal sealed record RolloutState
     /// <summary>Identifies the keys and values of a change whose collapse a person has accepted. Null if there is no such change.</summary>
     public int? AcceptedDigest { get; init; }
 
+    /// <summary>The new kinds of exceptions that the person has seen and accepted with that change. Null if there are none.</summary>
+    public IReadOnlyList<string>? AcceptedExceptions { get; init; }
+
     /// <summary>Of the latest rollouts that have passed all rings, the newest first. Null if there is none.</summary>
     public IReadOnlyList<ReplacedValues>? Replaced { get; init; }
 

@@ -9,6 +9,9 @@ namespace Quicksilver.Replica;
 /// <param name="began">When the application first reported.</param>
 internal sealed class CountedTime(double began)
 {
+    /// <summary>Reports that arrive this soon after an intervention still have requests from before it.</summary>
+    public const double SettleSeconds = 12;
+
     private const double KeptSeconds = 3_660;
 
     /// <summary>Reports that arrive this soon after a change was taken back still have requests that were served with it.</summary>
@@ -16,10 +19,11 @@ internal sealed class CountedTime(double began)
 
     private readonly List<(double Start, double End)> _rejected = [];
 
-    /// <summary>When the ring got a change, or an operator gave an order, as a kill switch does.</summary>
+    /// <summary>When the ring got a push, or a change that was not taken back. The newest is first.</summary>
     private readonly List<double> _interventions = [];
 
-    private long? _order;
+    private RolloutState? _seen;
+    private double _arrivedAt;
 
     /// <summary>The <see cref="RolloutState.Source"/> of the change that the ring has, or 0.</summary>
     private long _source;
@@ -36,6 +40,8 @@ internal sealed class CountedTime(double began)
 
     /// <summary>True while the ring has a change whose rollout has not ended.</summary>
     public bool HasChange => _source != 0;
+
+    public IEnumerable<double> Interventions => _interventions;
 
     public double ReportedAt { get; private set; }
 
@@ -55,15 +61,18 @@ internal sealed class CountedTime(double began)
         {
             _rejected.RemoveAll(one => now - one.End > KeptSeconds);
             _rejected.Add((Math.Max(_changedAt, _rejected.LastOrDefault().End), now + ReportSeconds));
+            _interventions.Remove(_arrivedAt);
         }
 
-        if ((source != _source && source != 0) || state?.Order != (_order ?? state?.Order))
+        var hasArrived = source != _source && source != 0;
+        var hasPassedUnseen = state?.Finished > _seen?.Finished && outcome != Outcome.Passed && !state!.WasDropped;
+        if (hasArrived || hasPassedUnseen || state?.IntervenedAt > _seen?.IntervenedAt)
         {
             _interventions.RemoveAll(at => now - at > KeptSeconds);
-            _interventions.Add(now);
+            _interventions.Insert(0, now);
         }
 
-        _order = state?.Order;
+        (_seen, _arrivedAt) = (state, hasArrived ? now : _arrivedAt);
 
         // The first report with a change has the requests since the report before it.
         _changedAt = source == _source ? _changedAt : Math.Max(began, ReportedAt);
@@ -72,9 +81,24 @@ internal sealed class CountedTime(double began)
         return outcome;
     }
 
-    /// <summary>True if a change or an order may have caused what happened in a period.</summary>
-    public bool HadIntervention(double start, double end) =>
-        _interventions.Exists(at => at >= start - (2 * ReportSeconds) && at <= end + ReportSeconds);
+    /// <summary>True if an intervention has begun, or has settled, after one time and up to another.</summary>
+    public bool HasBorder(double start, double end)
+    {
+        foreach (var at in _interventions)
+        {
+            if (at + SettleSeconds <= start)
+            {
+                return false;
+            }
+
+            if (at > start || at + SettleSeconds <= end)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     public bool Counts(double now) => _rejected.Count == 0 || now >= _rejected[^1].End;
 

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// Adds up the requests that the readers of staged keyspaces report to this node, by application and operation. Its size does not depend
+/// Adds up the requests and exceptions that the readers of staged keyspaces report to this node, by application and operation. Its size does not depend
 /// on the number of readers. It is in memory only, and thread-safe.
 /// </summary>
 internal sealed class OperationTable(TimeProvider time)
@@ -29,8 +29,11 @@ internal sealed class OperationTable(TimeProvider time)
     private readonly long _began = time.GetTimestamp();
     private long _minute;
     private int _operations;
+    private volatile bool _hasExceptions;
 
     private readonly record struct Source(string Keyspace, string Name, string Principal, string Prefixes);
+
+    private readonly record struct Reporter(KeyspaceName Keyspace, string? Application, string Principal, string[]? Prefixes);
 
     private sealed record Application(string[] Prefixes, Dictionary<string, OperationHistory> Operations, CountedTime Time)
     {
@@ -39,9 +42,12 @@ internal sealed class OperationTable(TimeProvider time)
 
         /// <summary>When a report last had no room for further operations.</summary>
         public double? FullAt { get; set; }
+
+        /// <summary>Null if its instances do not count them.</summary>
+        public ExceptionHistory? Exceptions { get; set; }
     }
 
-    public bool IsEmpty => Volatile.Read(ref _operations) == 0;
+    public bool IsEmpty => Volatile.Read(ref _operations) == 0 && !_hasExceptions;
 
     /// <summary>Takes each report, because one without requests shows that the application was idle.</summary>
     /// <param name="state">Of the rollouts of the reader's keyspace.</param>
@@ -50,18 +56,10 @@ internal sealed class OperationTable(TimeProvider time)
         lock (_gate)
         {
             var now = Advance();
-            if (Find(reader, hasRequests: added.Length > 0, now) is not { } application)
+            var reporter = new Reporter(reader.Keyspace, reader.Application, reader.Principal, reader.Prefixes);
+            if (Follow(reporter, state, hasRequests: added.Length > 0, now) is not { } application)
             {
                 return;
-            }
-
-            var outcome = application.Time.Follow(state, RolloutNames.AsRing(reader.Keyspace.Value)?.Number ?? 0, now);
-            if (outcome != CountedTime.Outcome.None)
-            {
-                foreach (var history in application.Operations.Values.Append(application.Whole))
-                {
-                    history.EndChange(outcome == CountedTime.Outcome.TakenBack);
-                }
             }
 
             application.FullAt = added.Length >= RequestCounter.MaxReported ? now : application.FullAt;
@@ -74,12 +72,34 @@ internal sealed class OperationTable(TimeProvider time)
         }
     }
 
+    /// <param name="state">Null if the keyspace is not staged.</param>
+    public void AddExceptions(string principal, KeyspaceName keyspace, ReaderReport report, RolloutState? state)
+    {
+        if (state is null || report.Exceptions is null)
+        {
+            return;
+        }
+
+        var name = report.Application.Length > 0 ? report.Application : Client.Reader.ApplicationOf(report.Name);
+        var reader = new Reporter(keyspace, ReportCheck.Clean(name, ReaderReport.MaxNameLength), principal, ApplicationTally.Bound(report.Prefixes));
+        lock (_gate)
+        {
+            var now = Advance();
+            if (Follow(reader, state, hasRequests: false, now) is { } application)
+            {
+                (application.Exceptions ??= new()).Add(report.Exceptions, now, application.Time);
+                _hasExceptions = true;
+            }
+        }
+    }
+
     public ApplicationOperations[] List()
     {
         lock (_gate)
         {
             var now = Advance();
-            return [.. _applications.Where(pair => pair.Value.Operations.Count > 0).Select(pair => Describe(pair.Key, pair.Value, now))];
+            var counting = _applications.Where(pair => pair.Value.Operations.Count > 0 || pair.Value.Exceptions is not null);
+            return [.. counting.Select(pair => Describe(pair.Key, pair.Value, now))];
         }
     }
 
@@ -87,16 +107,30 @@ internal sealed class OperationTable(TimeProvider time)
     {
         var time = application.Time;
         var turn = now - application.FullAt < IdleSeconds ? SecondsOfTurn * application.Operations.Count / RequestCounter.MaxReported : 0;
-        var operations = application.Operations
-            .Select(one => one.Value.Describe(one.Key, now, time) with { Pace = one.Value.FindPace(now, time, turn) });
+        var operations = application.Operations.Select(one => one.Value.Describe(one.Key, now, time, turn));
         return new(source.Keyspace, source.Name, source.Principal, application.Prefixes, [.. operations], IsComplete: true)
         {
-            Pace = application.Whole.FindPace(now, time),
+            Pace = application.Whole.Describe("", now, time).Pace, Exceptions = application.Exceptions?.Describe(now, time),
         };
     }
 
     /// <summary>Returns null if there is no room. The gate then judges all requests of the application together.</summary>
-    private Application? Find(ReaderRecord reader, bool hasRequests, double now)
+    private Application? Follow(Reporter reader, RolloutState? state, bool hasRequests, double now)
+    {
+        var application = Find(reader, hasRequests, now);
+        var outcome = application?.Time.Follow(state, RolloutNames.AsRing(reader.Keyspace.Value)?.Number ?? 0, now);
+        if (application is not null && outcome != CountedTime.Outcome.None)
+        {
+            foreach (var history in application.Operations.Values.Append(application.Whole).Concat(application.Exceptions?.All ?? []))
+            {
+                history.EndChange(outcome == CountedTime.Outcome.TakenBack);
+            }
+        }
+
+        return application;
+    }
+
+    private Application? Find(Reporter reader, bool hasRequests, double now)
     {
         var prefixes = reader.Prefixes ?? [];
         var source = new Source(reader.Keyspace.Value, reader.Application ?? "", reader.Principal, string.Join('\n', prefixes));
@@ -158,6 +192,7 @@ internal sealed class OperationTable(TimeProvider time)
         foreach (var application in _applications.Values)
         {
             application.Whole.Trim(minute);
+            application.Exceptions = application.Exceptions?.Trim(now) == true ? application.Exceptions : null;
             foreach (var (name, history) in application.Operations)
             {
                 if (!history.Trim(minute))
@@ -169,6 +204,7 @@ internal sealed class OperationTable(TimeProvider time)
         }
 
         RemoveIdle(reportedBefore: now - IdleSeconds);
+        _hasExceptions = _applications.Values.Any(one => one.Exceptions is not null);
         return now;
     }
 }

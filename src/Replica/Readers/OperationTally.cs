@@ -18,7 +18,7 @@ internal static class OperationTally
             .Select(all => all.First() with
             {
                 Operations = [.. OperationTotals.Merge(all.SelectMany(one => one.Operations))],
-                Pace = OperationPace.Sum(all.Select(one => one.Pace)),
+                Pace = OperationPace.Sum(all.Select(one => one.Pace)), Exceptions = ApplicationOperations.MergeExceptions(all),
             }));
 
     /// <summary>Bounds the list of another region.</summary>
@@ -29,6 +29,7 @@ internal static class OperationTally
             [.. one.Operations.Where(totals => totals is { Name.Length: > 0 }).Take(MaxOperations).Select(Clean)], one.IsComplete)
         {
             Pace = one.Pace?.Bounded(),
+            Exceptions = one.Exceptions?.Where(totals => totals is { Name: not null }).Take(MaxOperations).Select(Clean).ToArray(),
         }));
 
     private static OperationTotals Clean(OperationTotals one) =>
@@ -51,6 +52,15 @@ internal static class OperationTally
             }
 
             room -= all[i].Operations.Length;
+        }
+
+        // Kinds of exceptions have as much room again.
+        room = MaxOperations;
+        var throwing = Enumerable.Range(0, all.Length).Where(i => all[i].Exceptions is not null).OrderBy(i => all[i].Exceptions!.Length).ToList();
+        foreach (var (done, i) in throwing.Index())
+        {
+            all[i] = all[i] with { Exceptions = ApplicationOperations.MergeExceptions([all[i]], room / (throwing.Count - done)) };
+            room -= all[i].Exceptions?.Length ?? 0;
         }
 
         return all;

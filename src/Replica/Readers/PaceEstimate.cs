@@ -4,7 +4,8 @@ namespace Quicksilver.Replica;
 
 /// <summary>Computes the <see cref="OperationPace"/> of one operation. Times are seconds since the node started.</summary>
 /// <param name="minutes">The minutes of the last hour that had requests, the oldest first.</param>
-internal readonly struct PaceEstimate(List<(long Minute, RequestCount Requests)> minutes, CountedTime time, double now)
+/// <param name="began">No earlier time counts.</param>
+internal readonly struct PaceEstimate(List<(long Minute, RequestCount Requests)> minutes, CountedTime time, double began, double now)
 {
     /// <summary>The latest pace is that of at least this many requests.</summary>
     private const int EnoughRequests = 20;
@@ -91,8 +92,8 @@ internal readonly struct PaceEstimate(List<(long Minute, RequestCount Requests)>
         return first;
     }
 
-    /// <summary>A shorter time would make a single report look like a high pace.</summary>
-    private double MinutesSince(long minute) => Math.Max(0.5, time.MinutesSince(60.0 * minute, now));
+    /// <summary>A shorter time would make a single report look like a high pace. After an intervention, that may be all there is.</summary>
+    private double MinutesSince(long minute) => Math.Max(began > 0 ? ReportMinutes : 0.5, time.MinutesSince(Math.Max(began, 60.0 * minute), now));
 
     private RequestCount Sum(int first, int end) => RequestCount.Sum(minutes.Take(first..end).Select(one => one.Requests));
 }

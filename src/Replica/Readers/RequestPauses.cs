@@ -20,11 +20,7 @@ internal sealed class RequestPauses
     private double _uncounted;
     private (double Former, double Present) _longest;
     private long _count;
-
-    public double? RequestedAt { get; private set; }
-
-    /// <summary>The longest of all pauses, such as that between two runs of a job.</summary>
-    public double LongestEver { get; private set; }
+    private double? _requestedAt;
 
     /// <summary>True if enough pauses have been seen.</summary>
     public bool IsKnown => _count >= EnoughPauses;
@@ -34,10 +30,10 @@ internal sealed class RequestPauses
 
     public void Add(double now, CountedTime time)
     {
-        var pause = PresentPause(now, time);
-        RequestedAt = now;
+        // The time of changes that were taken back is not a pause.
+        var pause = _requestedAt is { } at ? 60 * time.MinutesSince(at, now) : 0;
+        _requestedAt = now;
         _longest.Present = Math.Max(_longest.Present, pause);
-        LongestEver = Math.Max(LongestEver, pause);
         _uncounted += pause;
         if (_uncounted >= ShortestSeconds)
         {
@@ -45,7 +41,4 @@ internal sealed class RequestPauses
             _longest = ++_count % PausesOfGroup == 0 ? (_longest.Present, 0) : _longest;
         }
     }
-
-    /// <summary>The seconds since the last request, without the time of changes that were taken back.</summary>
-    public double PresentPause(double now, CountedTime time) => RequestedAt is { } at ? 60 * time.MinutesSince(at, now) : 0;
 }

@@ -25,6 +25,8 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>Of the baselines that outlast a rollout.</summary>
     private const int MaxKeptBytes = 256 * 1024;
 
+    private const int MaxAcceptedExceptions = 50;
+
     private const string Restored = "the hub was restored from a backup";
 
     private readonly RingCensus _census = new(name);
@@ -153,6 +155,7 @@ internal sealed class RolloutStateMachine(string name)
                 {
                     Phase = RolloutPhase.Idle, InParts = order.InParts, Restarts = null,
                     AcceptedDigest = order.Overrides == OverrideKind.Collapse ? RolloutOrders.PendingDigestOf(name, facts.Copies) : null,
+                    AcceptedExceptions = AcceptExceptions(state),
                 },
             OrderKind.Discard or OrderKind.DiscardListed => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
             OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision), IntervenedAt = facts.Now },
@@ -190,9 +193,15 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>The bake begins again, because its gate has the strictness from before.</summary>
     private RolloutState AcceptCollapse(RolloutFacts facts)
     {
-        _gate = MayTurnAway(facts) ? _gate : null;
-        return facts.State with { AcceptedDigest = ChangeOf(facts).DigestOf(facts.Copies) };
+        var exceptions = AcceptExceptions(facts.State);
+        _gate = MayTurnAway(facts) && exceptions?.Count == facts.State.AcceptedExceptions?.Count ? _gate : null;
+        return facts.State with { AcceptedDigest = ChangeOf(facts).DigestOf(facts.Copies), AcceptedExceptions = exceptions };
     }
+
+    /// <summary>Only those that the state shows, because the person has not seen any other. They count only with the accepted digest.</summary>
+    private static List<string>? AcceptExceptions(RolloutState state) =>
+        (state.AcceptedExceptions ?? []).Union(state.Operations?.Where(one => one.IsException).Select(one => one.Operation) ?? [])
+            .TakeLast(MaxAcceptedExceptions).ToList() is [_, ..] all ? all : null;
 
     /// <summary>True if the running change is not stopped for the callers that it turns away.</summary>
     private bool MayTurnAway(RolloutFacts facts) =>
@@ -296,7 +305,7 @@ internal sealed class RolloutStateMachine(string name)
     private string? AwaitedDecision(RolloutFacts facts, List<RolloutDoubt>? doubts)
     {
         bool IsOfFailures(RolloutDoubt doubt) => _gate!.DescribeOperations()?
-            .Exists(one => doubt.IsAbout(one.Application, one.Operation) && one.WithChange.FailureRate() > 0.5) == true;
+            .Exists(one => !one.IsException && doubt.IsAbout(one.Application, one.Operation) && one.WithChange.FailureRate() > 0.5) == true;
         bool NeedsDecision(RolloutDoubt doubt) => doubt is { IsHarm: true, HasPassed: false } && (!MayTurnAway(facts) || IsOfFailures(doubt));
 
         return facts.State.Plan! switch
@@ -312,7 +321,7 @@ internal sealed class RolloutStateMachine(string name)
         var (state, ring) = (facts.State, facts.State.Ring + 1);
         (_writes, _readyAt, _correctedAt) = (null, null, null);
         var withoutRequests = ring == 1 ? null : state.RingsWithoutRequests;
-        if (ring > 1 && !GateOf(facts).HasRequests && state.Operations?.Any(one => one.Ring == state.Ring) != true)
+        if (ring > 1 && !GateOf(facts).HasRequests && state.Operations?.Any(one => one.Ring == state.Ring && !one.IsException) != true)
         {
             withoutRequests = [.. withoutRequests ?? [], state.Ring];
         }
@@ -334,10 +343,12 @@ internal sealed class RolloutStateMachine(string name)
         // Before the first ring has it, the change is not known.
         var kept = ring == 1 && facts.Now > state.KeptUntil ? [] : state.Baselines;
         var baselines = _census.BaselinesOf(facts, ring, ring == 1 ? static _ => true : ChangeOf(facts).HasKeyWith).ToList();
+        ApplicationBaseline Update(ApplicationBaseline one) => baselines.Find(now => IdOf(now) == IdOf(one)) is { } now ? one.WithPresent(now) : one;
+
         return state with
         {
             Phase = RolloutPhase.Copying, Steps = [.. state.Steps, new(facts.Now, 0)], Waiting = null, Untested = [],
-            Baselines = Merge(kept.Select(one => WithPresentPaces(one, baselines)), baselines),
+            Baselines = Merge(kept.Select(Update), baselines), AcceptedExceptions = state.AcceptedDigest is null ? null : state.AcceptedExceptions,
             FailedStarts = [.. state.FailedStarts.Where(one => one.Ring >= ring)],
         };
     }
@@ -350,12 +361,6 @@ internal sealed class RolloutStateMachine(string name)
         return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused).Concat(gate.UntestedJobs))
             ?.ConvertAll(one => one with { HasPassed = true });
     }
-
-    /// <summary>A kept baseline may be days old, and traffic changes within hours.</summary>
-    private static ApplicationBaseline WithPresentPaces(ApplicationBaseline kept, List<ApplicationBaseline> present) =>
-        present.Find(one => IdOf(one) == IdOf(kept)) is { } found
-            ? kept with { Paces = found.Paces, HasAllPaces = found.HasAllPaces }
-            : kept;
 
     /// <summary>Takes the change back without a hold. What writers want now then starts in the first ring.</summary>
     private RolloutState Restart(RolloutFacts facts)
@@ -376,7 +381,7 @@ internal sealed class RolloutStateMachine(string name)
         (_writes, _readyAt, _correctedAt) = (null, null, null);
         _census.KeepPaces(facts);
         var gate = state.Ring > 0 && _gate?.Step == state.Steps[^1] ? _gate : null;
-        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null }));
+        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null, Exceptions = null }));
         return state with
         {
             Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null, AcceptedDigest = null,
@@ -397,7 +402,9 @@ internal sealed class RolloutStateMachine(string name)
     {
         if (_gate?.Step != facts.State.Steps[^1])
         {
-            var state = MayTurnAway(facts) ? facts.State with { Plan = facts.State.Plan! with { IsStrict = false } } : facts.State;
+            var state = MayTurnAway(facts)
+                ? facts.State with { Plan = facts.State.Plan! with { IsStrict = false } }
+                : facts.State with { AcceptedExceptions = null };
             (_gate, _notedAt) = (new(name, state, ChangeOf(facts).HasKeyWith), facts.Now);
         }
 

@@ -7,8 +7,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Configuration.Tests.Operations;
 
 /// <summary>
-/// Goal: each event of a Blazor component is an operation, a circuit that crashes is a failure, and the traces of the application stay
-/// as they are. Method: a real circuit, and a visitor that speaks its protocol.
+/// Goal: each event of a Blazor component is an operation, and the traces of the application stay as they are.
+/// Method: a real circuit, and a visitor that speaks its protocol.
 /// </summary>
 public sealed class ComponentOperationTests
 {
@@ -21,15 +21,15 @@ public sealed class ComponentOperationTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData(Basket.PayButton, $"{Click}.Pay 1 0 0", "Blazor circuits 1 0 0")]
-    [InlineData(Basket.BuyButton, $"{Click}.Buy 1 1 0", "Blazor circuits 2 1 0")]
-    [InlineData(Basket.BreakMarkupButton, $"{Click} 1 0 0", "Blazor circuits 2 1 0")]
-    public async Task A_click_counts_for_its_handler_and_a_crash_for_the_circuits(int button, string click, string circuits)
+    [InlineData(Basket.PayButton, $"{Click}.Pay 1 0 0")]
+    [InlineData(Basket.BuyButton, $"{Click}.Buy 1 1 0")]
+    [InlineData(Basket.BreakMarkupButton, $"{Click} 1 0 0")]
+    public async Task A_click_counts_for_its_handler(int button, string click)
     {
         await using var app = await StartAsync();
         using var visitor = await VisitAsync(app);
         await visitor.ClickAsync(button, Stop);
-        await app.CountedAsync([.. s_visit, click, circuits]);
+        await app.CountedAsync([.. s_visit, click]);
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class ComponentOperationTests
             await visitor.ClickAsync(Basket.PayButton, Stop);
         }
 
-        await app.CountedAsync([.. s_visit, "Blazor circuits 1 0 0", $"{Click}.Pay 5 0 0"]);
+        await app.CountedAsync([.. s_visit, $"{Click}.Pay 5 0 0"]);
         app.ReportForAMinute();
 
         var payment = new TaskCompletionSource();
@@ -50,7 +50,7 @@ public sealed class ComponentOperationTests
         var click = visitor.ClickAsync(Basket.PayButton, Stop);
         await _till.Entered.Task.WaitAsync(Stop);
         app.ReportForAMinute();
-        await app.CountedAsync([.. s_visit, "Blazor circuits 1 0 0", $"{Click}.Pay 6 1 0"]);
+        await app.CountedAsync([.. s_visit, $"{Click}.Pay 6 1 0"]);
         payment.SetResult();
         await click;
     }
@@ -72,7 +72,7 @@ public sealed class ComponentOperationTests
 
         await visitor.ClickAsync(Basket.PayButton, Stop);
 
-        await app.CountedAsync([.. s_visit, "Blazor circuits 1 0 0", $"{Click}.Pay 1 0 0"]);
+        await app.CountedAsync([.. s_visit, $"{Click}.Pay 1 0 0"]);
         Assert.Equal(sampled is null ? null : sampled == ActivitySamplingResult.AllDataAndRecorded, _till.Activity?.Recorded);
     }
 

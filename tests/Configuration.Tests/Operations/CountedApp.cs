@@ -59,6 +59,8 @@ internal sealed class CountedApp : IAsyncDisposable
         }
     }
 
+    public string[] ReadExceptions() => _meter.Exceptions.Read().Kinds;
+
     public void ReportForAMinute()
     {
         for (var i = 0; i < 6; i++)

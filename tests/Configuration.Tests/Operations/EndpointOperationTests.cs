@@ -17,6 +17,9 @@ namespace Quicksilver.Configuration.Tests.Operations;
 /// </summary>
 public sealed class EndpointOperationTests
 {
+    private static readonly string[] s_probes =
+        ["/health", "/healthz", "/alive", "/livez", "/readyz", "/ready", "/live", "/api/health", "/metrics"];
+
     private static readonly Dictionary<string, Kind> s_kinds = new()
     {
         ["actions"] = new(
@@ -46,6 +49,9 @@ public sealed class EndpointOperationTests
         ["health checks"] = new(
             services => services.AddHealthChecks(), app => app.MapHealthChecks("/hc"),
             ["GET /hc", "GET /a"], ["other requests 1 0 1"]),
+        ["routes of probes"] = Mapped(s_probes, counted: []),
+        ["routes below those of probes"] = Mapped([.. s_probes.Select(route => $"{route}/quote")]),
+        ["routes that end as those of probes"] = Mapped([.. s_probes.Select(route => $"/plans{route}")]),
         ["fallback"] = new(_ => { }, app => app.MapFallback(() => ""), ["GET /a", "GET /b/c"], ["GET /{*path:nonfile} 2 0 0"]),
         ["fallback to an action"] = new(
             AddMvc, app => app.MapFallbackToController("Show", "Checkout"), ["GET /a", "GET /b/c"], ["GET Checkout.Show 2 0 0"]),
@@ -95,6 +101,10 @@ public sealed class EndpointOperationTests
 
         await app.CountedAsync("POST /grpc.health.v1.Health/Check 1 0 1", "other requests 2 0 2");
     }
+
+    private static Kind Mapped(string[] routes, string[]? counted = null) => new(
+        _ => { }, app => Array.ForEach(routes, route => app.MapGet(route, () => "")), [.. routes.Select(route => $"GET {route}"), "GET /a"],
+        [.. (counted ?? routes).Select(route => $"GET {route} 1 0 0"), "other requests 1 0 1"]);
 
     private static void AddMvc(IServiceCollection services) => services.AddRazorPages().ConfigureApplicationPartManager(parts =>
     {

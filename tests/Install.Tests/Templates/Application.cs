@@ -38,6 +38,13 @@ internal sealed record Application(string Name, string Template)
             Caller = Callers.ClickAsync,
             WhyNoRefusal = "an event has no status: a handler that shows a refusal has succeeded, and one that throws is the first fault",
         },
+        new("serilog", "blazor --interactivity Server")
+        {
+            Caller = Callers.ClickAsync,
+            Items = ReferenceTo("Serilog.AspNetCore"),
+            Services = "builder.AddLog();",
+            OnlyThrows = true,
+        },
         new("grpc", "grpc")
         {
             Caller = Callers.CallGrpcAsync,
@@ -51,6 +58,11 @@ internal sealed record Application(string Name, string Template)
         new("signalr", "web")
         {
             Caller = Callers.CallHubAsync, Services = "builder.Services.AddSignalR();", Endpoints = """app.MapHub<ShopHub>("/shop");""",
+        },
+        new("stream", "web")
+        {
+            Caller = Callers.ReadStreamAsync, Services = "builder.Services.AddSignalR();", Endpoints = """app.MapHub<ShopHub>("/shop");""",
+            OnlyThrows = true,
         },
         new("yarp", "web")
         {
@@ -97,7 +109,10 @@ internal sealed record Application(string Name, string Template)
 
     public Func<string, (string Key, string Value)[]> FixedRows { get; private init; } = _ => [];
 
-    public IEnumerable<Fault> Faults => Fault.All.Where(fault => fault != Fault.Refuses || WhyNoRefusal is null);
+    public IEnumerable<Fault> Faults => OnlyThrows ? [Fault.Throws] : Fault.All.Where(fault => fault != Fault.Refuses || WhyNoRefusal is null);
+
+    /// <summary>True if its framework hides the exception. Another row has the other faults of that framework.</summary>
+    private bool OnlyThrows { get; init; }
 
     private string Package { get; init; } = "Configuration";
 

@@ -32,17 +32,23 @@ internal static class Callers
         return response.TrailingHeaders.TryGetValues("grpc-status", out var status) && status.Single() == "0";
     }
 
-    public static async Task<bool> CallHubAsync(HttpClient http, string operation, CancellationToken stop)
-    {
-        using var caller = new HubCaller();
-        await caller.ConnectAsync(new(http.BaseAddress!, "/shop"), stop);
-        return await caller.CallAsync(operation, stop) is null;
-    }
+    public static Task<bool> CallHubAsync(HttpClient http, string operation, CancellationToken stop) =>
+        CallHubAsync(http, operation, isStream: false, stop);
+
+    public static Task<bool> ReadStreamAsync(HttpClient http, string operation, CancellationToken stop) =>
+        CallHubAsync(http, operation, isStream: true, stop);
 
     public static async Task<bool> ClickAsync(HttpClient http, string operation, CancellationToken stop)
     {
         using var visitor = new BlazorVisitor();
         return await visitor.OpenAsync(http, "/basket", stop) && await visitor.ClickAsync(Array.IndexOf(s_buttons, operation) + 1, stop);
+    }
+
+    private static async Task<bool> CallHubAsync(HttpClient http, string operation, bool isStream, CancellationToken stop)
+    {
+        using var caller = new HubCaller();
+        await caller.ConnectAsync(new(http.BaseAddress!, "/shop"), stop);
+        return await caller.CallAsync(operation, stop, isStream) is null;
     }
 
     private static async Task<bool> SendAsync(HttpClient http, HttpRequestMessage request, CancellationToken stop)

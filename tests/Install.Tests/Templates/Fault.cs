@@ -7,7 +7,9 @@ internal sealed record Fault(string Name, string Operation)
     /// <summary>The operation that always works, and has most of the traffic.</summary>
     public const string HealthyOperation = "Browse";
 
+    public static Fault Throws { get; } = new("throws", "Pay");
+
     public static Fault Refuses { get; } = new("refuses", "Book");
 
-    public static Fault[] All { get; } = [new("throws", "Pay"), new("hangs", "Ship"), Refuses];
+    public static Fault[] All { get; } = [Throws, new("hangs", "Ship"), Refuses];
 }

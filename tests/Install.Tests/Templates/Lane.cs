@@ -77,7 +77,7 @@ internal sealed class Lane(Installation installation, Application application, b
         }
     }
 
-    private static string NameOf(Application application, bool isStrict) => $"{application.Name}-{(isStrict ? "strict" : "released")}";
+    private static string NameOf(Application application, bool isStrict) => $"{application.Name}-{(isStrict ? "default" : "relaxed")}";
 
     private async Task BreakAsync(Fault fault, int attempt)
     {

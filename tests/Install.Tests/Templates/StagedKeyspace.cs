@@ -21,7 +21,7 @@ internal sealed class StagedKeyspace(Installation installation, string name)
             await installation.PutAsync($"{name}/{key}", value);
         }
 
-        await QsAsync(["rollout", "set", name, "--ring", "eu", "--ring", "us", "--bake", "60s", .. isStrict ? ["--strict"] : (string[])[]]);
+        await QsAsync(["rollout", "set", name, "--ring", "eu", "--ring", "us", "--bake", "60s", .. isStrict ? [] : (string[])["--strict", "false"]]);
     }
 
     /// <summary>Writes a row and follows its rollout. One that waits for a person, or for too long, is aborted.</summary>

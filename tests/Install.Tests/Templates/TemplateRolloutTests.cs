@@ -3,8 +3,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Install.Tests.Templates;
 
 /// <summary>
-/// Goal: a change that breaks one operation of a real application stops in the first ring with the guide's plan, and never passes
-/// without a doubt with a released plan; a harmless change arrives without a person. Method: applications from <c>dotnet new</c> and the
+/// Goal: a change that breaks one operation of a real application stops in the first ring with the default plan, and never passes
+/// without a doubt with a relaxed plan; a harmless change arrives without a person. Method: applications from <c>dotnet new</c> and the
 /// packages, each with both plans, side by side at one development cluster. <c>QS_APPLICATIONS=mvc,blazor</c> selects some.
 /// </summary>
 public sealed class TemplateRolloutTests(Installation installation) : IAsyncDisposable

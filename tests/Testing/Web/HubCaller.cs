@@ -15,9 +15,9 @@ public sealed class HubCaller : IDisposable
     public Task ConnectAsync(Uri hub, CancellationToken stop) => ConnectAsync(_socket, hub, "json", stop);
 
     /// <summary>Returns the error of the call, or null if it has succeeded.</summary>
-    public async Task<string?> CallAsync(string method, CancellationToken stop)
+    public async Task<string?> CallAsync(string method, CancellationToken stop, bool isStream = false)
     {
-        await SendAsync($$"""{"type":1,"invocationId":"1","target":"{{method}}","arguments":[]}""", stop);
+        await SendAsync($$"""{"type":{{(isStream ? 4 : 1)}},"invocationId":"1","target":"{{method}}","arguments":[]}""", stop);
         while (true)
         {
             var messages = Encoding.UTF8.GetString(await ReceiveAsync(_socket, stop)).Split('\x1e', StringSplitOptions.RemoveEmptyEntries);

@@ -5,7 +5,11 @@ namespace Quicksilver.Sequencing;
 
 /// <param name="HasLasted">True for a collapse with which a strict plan takes the change back.</param>
 /// <param name="MayLast">True for a collapse that needs no person, because it either ends or takes the change back.</param>
-internal sealed record AnswerFinding(RolloutDoubt Doubt, bool HasLasted = false, bool MayLast = false);
+internal sealed record AnswerFinding(RolloutDoubt Doubt, bool HasLasted = false, bool MayLast = false)
+{
+    /// <summary>True if any plan takes the change back, as for a new kind of exception that no person has accepted.</summary>
+    public bool IsBinding { get; init; }
+}
 
 /// <summary>
 /// Finds the harm to one application in one ring that <see cref="OperationJudge"/> does not act on: answers that are not failures in the

@@ -114,7 +114,10 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
                         Math.Min(pair.Value, _regions.GetValueOrDefault(pair.Key)?.Expected.GetValueOrDefault(application) ?? pair.Value));
                 if (running.Values.Any(count => count > 0) || findings[application].Any(one => one.IsTroubled || one.IsStarting))
                 {
-                    yield return baseline with { IsKept = true, Since = baseline.Since ?? _step.Began, Running = running, Paces = null };
+                    yield return baseline with
+                    {
+                        IsKept = true, Since = baseline.Since ?? _step.Began, Running = running, Paces = null, Exceptions = null,
+                    };
                 }
             }
         }

@@ -17,6 +17,12 @@ internal sealed class RingCensus(string name)
     /// <summary>The room for their paces, and about how many bytes a pace takes beside its name.</summary>
     private const int MaxPaceBytes = 24 * 1024, BytesOfPace = 96;
 
+    /// <summary>The room for their kinds of exceptions.</summary>
+    private const int MaxExceptionBytes = 8 * 1024;
+
+    /// <summary>After this time, each instance has sent a report whose requests are all from after an intervention.</summary>
+    private const long SettleMilliseconds = 25_000;
+
     private const long MaxAgeOfPaces = 3_600_000;
 
     private const int MaxUntested = 10;
@@ -24,8 +30,14 @@ internal sealed class RingCensus(string name)
     /// <summary>The last report of each region that had all its readers.</summary>
     private readonly Dictionary<string, RegionEvidence> _known = [];
 
-    /// <summary>The baselines of the change that was last taken back, until the reports of its rings no longer show that change.</summary>
-    private (List<ApplicationBaseline> Baselines, long Until) _takenBack = ([], 0);
+    /// <summary>By ring: when it got its latest change, unless that was taken back.</summary>
+    private readonly Dictionary<int, long> _changedAt = [];
+
+    /// <summary>
+    /// The baselines of the change that was last taken back, until the reports of its rings no longer show that change, or until the next
+    /// intervention.
+    /// </summary>
+    private (List<ApplicationBaseline> Baselines, long Until, long IntervenedAt) _takenBack = ([], 0, 0);
 
     /// <summary>To be called when a change is taken back. The next attempt may begin before the nodes have dropped its minutes.</summary>
     public void KeepPaces(RolloutFacts facts)
@@ -33,17 +45,24 @@ internal sealed class RingCensus(string name)
         var steps = facts.State.Steps;
         bool IsRecent(ApplicationBaseline one) => one.Ring <= steps.Count && facts.Now - steps[one.Ring - 1].Began < MaxAgeOfPaces;
 
+        _changedAt.Clear();
         if (steps.Count > 0)
         {
-            _takenBack = ([.. facts.State.Baselines.Where(one => one.Paces is not null && IsRecent(one))], facts.Now + MaxAge);
+            var baselines = facts.State.Baselines.Where(one => one.Paces is not null && IsRecent(one));
+            _takenBack = ([.. baselines], facts.Now + MaxAge, facts.State.IntervenedAt);
         }
     }
 
     /// <summary>To be called when a change has passed all rings. Its minutes count.</summary>
-    public void ForgetPaces() => _takenBack = ([], 0);
+    public void ForgetPaces() => _takenBack = ([], 0, 0);
 
     public void Observe(RolloutFacts facts)
     {
+        if (facts.State.Phase == RolloutPhase.Baking)
+        {
+            _changedAt[facts.State.Ring] = facts.State.Steps[^1].Began;
+        }
+
         foreach (var region in facts.Evidence ?? [])
         {
             var hasLostNone = region.NodeStartedAt <= facts.State.StagedAt;
@@ -54,9 +73,13 @@ internal sealed class RingCensus(string name)
         }
     }
 
-    /// <summary>False while a change could kill readers of the ring without anything knowing that they were there.</summary>
+    /// <summary>
+    /// False while a change could kill readers of the ring without anything knowing that they were there, and while it is
+    /// not known whether an intervention has ended their failures.
+    /// </summary>
     public bool Knows(RolloutFacts facts, int ring) => facts.Evidence?.All(region =>
-        facts.Now - _known.GetValueOrDefault(region.Region)?.AsOf <= MaxAge || facts.State.Plan!.RingOf(region.Region) != ring) == true;
+        facts.State.Plan!.RingOf(region.Region) != ring
+        || (_known.TryGetValue(region.Region, out var known) && facts.Now - known.AsOf <= MaxAge && HasSettled(facts, known, ring))) == true;
 
     /// <summary>The applications that read a changed key only in rings that the change has not reached.</summary>
     public List<string> Untested(RolloutFacts facts, Func<string[], bool> isChanged)
@@ -95,15 +118,33 @@ internal sealed class RingCensus(string name)
                 var totals = OperationTotals.Merge(reported.SelectMany(one => one.Operations)).ToList();
                 var paces = PacesOf(OperationPace.Sum(reported.Select(one => one.Pace)), totals, MaxPaceBytes / counting);
                 var earlier = _takenBack.Baselines.Find(one => facts.Now < _takenBack.Until && one.Ring == ring
-                    && one.Name == baseline.Name && one.Prefixes.SequenceEqual(baseline.Prefixes));
+                    && facts.State.IntervenedAt == _takenBack.IntervenedAt && one.Name == baseline.Name && one.Prefixes.SequenceEqual(baseline.Prefixes));
+                var kinds = ApplicationOperations.MergeExceptions(reported, MaxExceptionBytes / groups.Count / ExceptionBaseline.BytesOfKind);
                 yield return baseline with
                 {
+                    Requests = RequestsOf(baseline.Requests, totals),
+                    Exceptions = earlier?.Exceptions ?? (kinds is null ? null : ExceptionBaseline.From(kinds)),
                     Operations = BaselinesOf(totals, MaxOperationBytes / counting), Paces = earlier?.Paces ?? paces,
                     HasAllPaces = earlier?.HasAllPaces ?? (paces?.Count > totals.Count && reported.TrueForAll(one => one.IsComplete)),
                 };
             }
         }
     }
+
+    private bool HasSettled(RolloutFacts facts, RegionEvidence region, int ring)
+    {
+        // Nodes drop the first reports after a change was taken back.
+        var settled = Math.Max(facts.State.IntervenedAt, _changedAt.GetValueOrDefault(ring)) + SettleMilliseconds;
+        var takenBackAt = _takenBack.Until - MaxAge;
+        settled = settled > takenBackAt ? Math.Max(settled, takenBackAt + (2 * SettleMilliseconds)) : settled;
+        return region.AsOf >= settled || region.Operations?.Where(one => one.Keyspace == RolloutNames.Ring(name, ring))
+            .SelectMany(one => one.Operations.Concat(one.Exceptions ?? [])).Any(one => one.Counted.Unsuccessful() > 0) != true;
+    }
+
+    /// <summary>An instance counts its whole hour, so only the operations tell that failures have ended.</summary>
+    private static RequestCount? RequestsOf(RequestCount? hour, List<OperationTotals> totals) =>
+        RequestCount.Sum(totals.Select(one => one.Usual)) is var usual && hour is { } all && totals.Count > 0
+        && FailureRise.Matters(all, usual) ? usual : hour;
 
     private List<ApplicationOperations> OperationsOf(RolloutFacts facts, ApplicationBaseline application)
     {

@@ -23,7 +23,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
         Advance,
         Abort,
 
-        /// <summary>As <see cref="Abort"/>, because of a collapse.</summary>
+        /// <summary>As <see cref="Abort"/>, because of a collapse or a new kind of exception. A person can accept these.</summary>
         Collapse,
     }
 
@@ -87,7 +87,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
             return (Outcome.Abort, failed.Failure);
         }
 
-        if (state.Plan!.IsStrict == true && Findings.FirstOrDefault(one => one.HasLasted) is { } collapse)
+        if (Findings.FirstOrDefault(one => one.IsBinding || (one.HasLasted && state.Plan!.IsStrict == true)) is { } collapse)
         {
             return (Outcome.Collapse, collapse.Doubt.Text);
         }
@@ -103,7 +103,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
         }
 
         // The second limit is for reasons that take turns.
-        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan.BakeOf(state.Ring).TotalMilliseconds));
+        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan!.BakeOf(state.Ring).TotalMilliseconds));
         return waited > Patience.TotalMilliseconds
             ? (Outcome.Abort, $"it has waited {Patience.TotalMinutes} minutes for {waiting}")
             : (Outcome.Wait, waiting);

@@ -10,7 +10,8 @@ namespace Quicksilver.Sequencing;
 /// <param name="name">Empty for all requests of an application together.</param>
 /// <param name="before">The usual requests before the change.</param>
 /// <param name="failing">The latest requests before the change, if they failed more than usual already.</param>
-internal sealed class OperationJudge(string name, RequestCount before, RequestCount? failing)
+/// <param name="isException">True for a kind of exception. It may be handled and harmless, so it must be new and keep coming.</param>
+internal sealed class OperationJudge(string name, RequestCount before, RequestCount? failing, bool isException = false)
 {
     /// <summary>A rate of fewer requests says little.</summary>
     private const int FewRequests = 20;
@@ -34,6 +35,12 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
 
     /// <summary>A recovery is looked for about this often, so one lucky minute must not count as one.</summary>
     private const int RecoveryLooks = 30;
+
+    /// <summary>An exception that was thrown before is expected this many times as often, because traffic and bursts vary.</summary>
+    private const int RiseOfKnownException = 20;
+
+    /// <summary>A short past says little about exceptions, so the assumed reports are at most this many times the real ones.</summary>
+    private const int AssumedForEachReport = 10;
 
     private const int MaxPoints = 24;
 
@@ -87,7 +94,11 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
         _doubtedSince ??= times.Now;
         var isOver = times.Now >= times.DeadlineOf(_doubtedSince.Value);
         var isShared = IsShared(calm);
-        if (isShared && !FailureRise.Matters(latest, Baseline))
+        if (isException && (isShared || (isOver && !Continues(WithChange.All, WithChange.Since(times.Now - times.Calm)))))
+        {
+            Verdict = OperationVerdict.Usual;
+        }
+        else if (isShared && !FailureRise.Matters(latest, Baseline))
         {
             // The outage has ended although the change is still there, and it was not the ring's own.
             Verdict = isOver ? OperationVerdict.Usual : OperationVerdict.Shared;
@@ -115,11 +126,17 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
             points.Add(new(seconds, PercentOf(WithChange.Between(from, to)), PercentOf(Elsewhere.Between(from, to))));
         }
 
-        return new(ring, application, name, Verdict, _failing ?? before, WithChange.All, Elsewhere.All, points);
+        return new(ring, application, name, Verdict, _failing ?? before, WithChange.All, Elsewhere.All, points) { IsException = isException };
     }
 
     private RequestCount FindBaseline(double leastRate)
     {
+        if (isException)
+        {
+            var reports = Math.Max(before.Total, Math.Min(AssumedRequests, AssumedForEachReport * before.Total));
+            return new(reports, (long)Math.Round(reports * Math.Min(1, RiseOfKnownException * before.FailureRate())));
+        }
+
         var known = _failing ?? (before.Total < FewRequests ? before + Elsewhere.All : before);
         var total = known.Failed == 0 || known.Total < FewRequests ? Math.Max(known.Total, AssumedRequests) : known.Total;
         var rate = known.Total < FewRequests ? (double)known.Failed / (known.Total + UnearnedSuccesses) : known.FailureRate();
@@ -140,7 +157,7 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
         }
 
         return all.Failed >= UrgentFailures
-            && (((name.Length == 0 || beganWithChange) && HasLasted(OutageMilliseconds, NearlyAll))
+            && ((!isException && (name.Length == 0 || beganWithChange) && HasLasted(OutageMilliseconds, NearlyAll))
                 || HasLasted((beganWithChange ? 3 : 6) * Minute, Baseline.FailureRate() + LargeRise)
                 || HasLasted(10 * Minute, 0));
     }

@@ -4,7 +4,8 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>Requests that a region has counted since its last report.</summary>
 /// <param name="Operation">Empty for all requests of the application together.</param>
-internal readonly record struct AddedRequests(string Application, string Operation, RequestCount Requests);
+/// <param name="IsException">True if the operation is a kind of exception, and its requests are reports.</param>
+internal readonly record struct AddedRequests(string Application, string Operation, RequestCount Requests, bool IsException);
 
 /// <summary>Turns the growing sums that regions report for one copy of a keyspace into the requests between two reports.</summary>
 /// <param name="counts">Says whether an application counts, by its name, principal and prefixes.</param>
@@ -13,7 +14,8 @@ internal sealed class RequestFeed(string copy, Func<string, string, string[], bo
     private readonly Dictionary<string, Sums> _last = [];
 
     /// <param name="HasAllOperations">True if an operation that is not listed has had no request.</param>
-    private sealed record Sums(long AsOf, Dictionary<(string Application, string Operation), RequestCount> Counted, bool HasAllOperations);
+    private sealed record Sums(
+        long AsOf, Dictionary<(string Application, string Operation, bool IsException), RequestCount> Counted, bool HasAllOperations);
 
     /// <summary>True if all instances that count have reported a revision.</summary>
     public bool HaveAll(RegionEvidence region, long revision) =>
@@ -42,18 +44,18 @@ internal sealed class RequestFeed(string copy, Func<string, string, string[], bo
         return
         [
             .. from pair in now.Counted
-               where last.HasAllOperations || last.Counted.ContainsKey(pair.Key)
+               where last.HasAllOperations || pair.Key.IsException || last.Counted.ContainsKey(pair.Key)
                let added = pair.Value - last.Counted.GetValueOrDefault(pair.Key)
                where added.Total > 0 && added == added.Bounded()
-               select new AddedRequests(pair.Key.Application, pair.Key.Operation, added),
+               select new AddedRequests(pair.Key.Application, pair.Key.Operation, added, pair.Key.IsException),
         ];
     }
 
     private Sums Sum(RegionEvidence region)
     {
-        var counted = new Dictionary<(string, string), RequestCount>();
-        void Add(string application, string operation, RequestCount requests) =>
-            counted[(application, operation)] = counted.GetValueOrDefault((application, operation)) + requests;
+        var counted = new Dictionary<(string, string, bool), RequestCount>();
+        void Add(string application, string operation, RequestCount requests, bool isException = false) =>
+            counted[(application, operation, isException)] = counted.GetValueOrDefault((application, operation, isException)) + requests;
 
         foreach (var readers in region.ReadersOf(copy).Where(one => counts(one.Name, one.Principal, one.Prefixes)))
         {
@@ -64,6 +66,7 @@ internal sealed class RequestFeed(string copy, Func<string, string, string[], bo
         foreach (var application in applications ?? [])
         {
             Array.ForEach(application.Operations, operation => Add(application.Name, operation.Name, operation.Counted));
+            Array.ForEach(application.Exceptions ?? [], kind => Add(application.Name, kind.Name, kind.Counted, isException: true));
         }
 
         return new(region.AsOf, counted, applications?.TrueForAll(one => one.IsComplete) == true);

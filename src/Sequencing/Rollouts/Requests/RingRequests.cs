@@ -2,7 +2,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>Judges the requests of all applications in one ring that has the change.</summary>
+/// <summary>Judges the requests and exceptions of all applications in one ring that has the change.</summary>
 internal sealed class RingRequests
 {
     /// <summary>Further operations count only among all requests of their application.</summary>
@@ -19,6 +19,7 @@ internal sealed class RingRequests
     private readonly long _bake;
     private readonly RolloutState _state;
     private readonly ILookup<string, ApplicationBaseline> _baselines;
+    private readonly RingExceptions _exceptions;
     private readonly RequestFeed _own;
     private readonly RequestFeed _stable;
     private readonly List<RequestFeed> _laterRings;
@@ -41,6 +42,7 @@ internal sealed class RingRequests
         _isCurrent = ring == state.Ring;
         _bake = (long)plan.BakeOf(ring).TotalMilliseconds;
         _baselines = baselines;
+        _exceptions = new(state, ring);
         foreach (var application in baselines)
         {
             AnswersOf(application.Key);
@@ -98,17 +100,22 @@ internal sealed class RingRequests
         }
 
         var running = regions.SelectMany(_own.RunningIn).ToHashSet();
-        _findings = [.. _answers.SelectMany(pair => pair.Value.Judge(times, _isCurrent && running.Contains(pair.Key)))];
+        _exceptions.Judge(times);
+        _findings = [.. _answers.SelectMany(pair => pair.Value.Judge(times, _isCurrent && running.Contains(pair.Key))), .. _exceptions.Findings];
 
-        var worst = _judges.Values.Any(judge => judge.Verdict > OperationVerdict.Usual) ? Describe().First() : null;
+        var worst = _judges.Values.Any(judge => judge.Verdict > OperationVerdict.Usual) ? DescribeRequests().First() : null;
         var isExtended = now >= end && now < end + times.Extension;
         Failure = worst?.Verdict == OperationVerdict.Broken ? worst.Describe() : null;
         Doubt = worst?.Verdict > OperationVerdict.Suspect || isExtended ? worst?.DescribeDoubt() : null;
+        Doubt ??= _exceptions.Evidence
+            .Find(one => one.Verdict == OperationVerdict.Rising || (one.Verdict == OperationVerdict.Suspect && isExtended))?.DescribeDoubt();
         Doubt ??= isExtended && _isCurrent && _state.Plan!.IsStrict == true ? FindAwaitedAnswers() : null;
     }
 
-    /// <summary>The operations that have had requests, the worst first.</summary>
-    public IEnumerable<OperationEvidence> Describe()
+    /// <summary>The operations that have had requests, and the kinds of exceptions that may be new, the worst first.</summary>
+    public IEnumerable<OperationEvidence> Describe() => DescribeRequests().Concat(_exceptions.Evidence).OrderByDescending(one => one.Verdict);
+
+    private IEnumerable<OperationEvidence> DescribeRequests()
     {
         var worstNamed = _judges.Where(pair => pair.Key.Operation.Length > 0 && pair.Value.WithChange.All.Total > 0)
             .GroupBy(pair => pair.Key.Application, pair => pair.Value).ToDictionary(all => all.Key, all => all.MaxBy(RankOf)!);
@@ -154,8 +161,14 @@ internal sealed class RingRequests
             _changed.Add(region.Region);
         }
 
-        foreach (var (application, operation, requests) in hadChange ? own : [])
+        foreach (var (application, operation, requests, isException) in hadChange ? own : [])
         {
+            if (isException)
+            {
+                _exceptions.Find(application, operation)?.WithChange.Add(now, requests);
+                continue;
+            }
+
             Find(application, operation)?.WithChange.Add(now, requests);
             if (operation.Length > 0)
             {
@@ -165,8 +178,14 @@ internal sealed class RingRequests
 
         // Regions do not list the readers of the stable copy, so the sum of their operations stands for all their requests.
         var stable = _stable.Take(region).SelectMany(one => (AddedRequests[])[one, one with { Operation = "" }]);
-        foreach (var (application, operation, requests) in stable.Concat(_laterRings.SelectMany(feed => feed.Take(region))))
+        foreach (var (application, operation, requests, isException) in stable.Concat(_laterRings.SelectMany(feed => feed.Take(region))))
         {
+            if (isException)
+            {
+                _exceptions.Find(application, operation)?.Elsewhere.Add(now, requests);
+                continue;
+            }
+
             Find(application, operation)?.Elsewhere.Add(now, requests);
             if (operation.Length > 0)
             {

@@ -14,6 +14,9 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
 
     private readonly RequestCounter _counter = new(time, random);
     private readonly PriorityQueue<OpenRequest, long> _open = new();
+    private readonly List<string> _thrown = [];
+
+    public string Build { get; init; } = "first";
 
     public long StartedAt { get; } = time.GetTimestamp();
 
@@ -52,6 +55,15 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
         return failing + hanging;
     }
 
+    /// <param name="expected">The mean number of exceptions in this step.</param>
+    public void Throw(string kind, double expected)
+    {
+        if (expected > 0 && !_thrown.Contains(kind) && random.NextDouble() > Math.Exp(-expected))
+        {
+            _thrown.Insert(random.Next(_thrown.Count + 1), kind);
+        }
+    }
+
     public void EndDueRequests()
     {
         while (_open.TryPeek(out _, out var end) && end <= time.GetTimestamp())
@@ -64,10 +76,13 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
     {
         ReportsAt += 10_000;
         var (all, added) = _counter.Read();
+        var thrown = new ThrownExceptions(Build, [.. _thrown]);
+        _thrown.Clear();
         return new($"{number}-{StartedAt}", $"shop@{number}", new(default, default, new(default, default, new(revision))), true)
         {
             Requests = new(all.Total, all.Failed),
             RecentRequests = new(all.Recent, all.RecentFailed),
+            Exceptions = isOldPackage ? null : thrown,
             Operations = isOldPackage
                 ? null
                 : [.. added.Select(one => new OperationCount(one.Name, new(one.Total, one.Failed, one.ClientErrors, one.Redirects)))],

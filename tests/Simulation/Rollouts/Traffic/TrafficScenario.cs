@@ -8,6 +8,9 @@ namespace Quicksilver.Simulation.Rollouts;
 /// <param name="SinceStart">For how many seconds this instance has run.</param>
 internal readonly record struct Moment(int Region, int Instance, double Seconds, double? SinceChange, double SinceStart)
 {
+    /// <summary>The keys and values that this region has.</summary>
+    public required IReadOnlyDictionary<string, int> Rows { get; init; }
+
     public bool HasChange => SinceChange is not null;
 
     public bool IsWithin(double from, double seconds) => Seconds >= from && Seconds < from + seconds;
@@ -29,12 +32,19 @@ internal readonly record struct Service(double PerSecond)
     /// <summary>The share that gets an answer such as 302.</summary>
     public double Redirects { get; init; }
 
+    /// <summary>The share that throws an exception which no status shows.</summary>
+    public double Throwing { get; init; }
+
     /// <summary>The median duration of an answer. Single answers take from a third of it to three times as long.</summary>
     public double Seconds { get; init; } = 0.03;
 }
 
 /// <param name="Serve">Is asked every few seconds for each instance.</param>
 internal sealed record Route(string Name, Func<Moment, Service> Serve);
+
+/// <summary>A kind of exception that no request shows.</summary>
+/// <param name="PerSecond">In the whole region.</param>
+internal sealed record Thrown(string Kind, Func<Moment, double> PerSecond);
 
 /// <summary>One application, whose instances always report that they are healthy, and one change.</summary>
 internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
@@ -60,6 +70,14 @@ internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
     public int? PushedAt { get; init; }
 
     public bool IsStrict { get; init; }
+
+    public IReadOnlyList<Thrown> Exceptions { get; init; } = [];
+
+    /// <summary>True if each failed request also throws an exception.</summary>
+    public bool ThrowsOnFailure { get; init; }
+
+    /// <summary>True if the instances that <see cref="ReplacedAt"/> starts have other code.</summary>
+    public bool DeploysNewBuild { get; init; }
 }
 
 /// <summary>A kind of change or trouble. Each seed gives another scenario of that kind.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Quicksilver.Model;
 
 namespace Quicksilver.Simulation.Rollouts;
@@ -92,13 +93,27 @@ internal sealed class TrafficSimulation : TimeProvider
         return this;
     }
 
+    /// <summary>Gives a value to all rings at once, as a kill switch or a hot fix does.</summary>
+    public TrafficSimulation Push(string key, int value)
+    {
+        _hub.Write(key, value);
+        return Order(new(OrderKind.Push) { Keys = [new(Encoding.UTF8.GetBytes(key), _hub.Store.Revision)] });
+    }
+
+    /// <summary>Writes a value, and goes on only until the hub has acted on it.</summary>
+    public TrafficSimulation Start(string key, int value)
+    {
+        _hub.Write(key, value);
+        return Pass(TimeSpan.FromSeconds(10));
+    }
+
     public TrafficSimulation ChangeLeader()
     {
         _hub.ChangeLeader();
         return this;
     }
 
-    private TrafficSimulation Prepare()
+    public TrafficSimulation Prepare()
     {
         var plan = new RolloutPlan(_regions.ConvertAll(one => one.Region.Name), _scenario.Bake) { IsStrict = _scenario.IsStrict };
         Order(new(OrderKind.Set) { Plan = plan });
@@ -106,8 +121,7 @@ internal sealed class TrafficSimulation : TimeProvider
         {
             if (_now == _writtenAt + (_scenario.PushedAt * 1_000))
             {
-                _hub.Write("switch", Changed);
-                Order(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), _hub.Store.Revision)] });
+                Push("switch", Changed);
             }
 
             Step(10_000);
@@ -116,7 +130,7 @@ internal sealed class TrafficSimulation : TimeProvider
         return this;
     }
 
-    private TrafficSimulation Write(int value, string key = Key)
+    public TrafficSimulation Write(int value, string key = Key)
     {
         _hub.Write(key, value);
         _reachedRings = 0;
@@ -180,17 +194,27 @@ internal sealed class TrafficSimulation : TimeProvider
         if (_writtenAt + (_scenario.ReplacedAt(region.Ring, number) * 1_000) is { } due && due <= _now && instance.StartedAt < due)
         {
             region.Take(ref node, instance.Report(region.Revision, isOldPackage: true) with { IsShutdown = true });
-            instance = new(number, this, _random);
+            instance = new(number, this, _random) { Build = _scenario.DeploysNewBuild ? "second" : instance.Build };
         }
 
         double? sinceChange = _changedAt.TryGetValue(region.Ring, out var at) ? (_now - at) / 1_000.0 : null;
-        var moment = new Moment(region.Ring, number, (_now - _writtenAt) / 1_000.0, sinceChange, (_now - instance.StartedAt) / 1_000.0);
+        var moment = new Moment(region.Ring, number, (_now - _writtenAt) / 1_000.0, sinceChange, (_now - instance.StartedAt) / 1_000.0)
+        {
+            Rows = region.Rows,
+        };
         instance.EndDueRequests();
         foreach (var route in _scenario.Routes)
         {
             var service = route.Serve(moment);
             var failed = instance.Serve(route.Name, service, service.PerSecond * seconds / _scenario.Instances);
             _failures += moment.HasChange && service.Failing + service.Hanging >= 1 ? failed : 0;
+            var throwing = service.Throwing * service.PerSecond * seconds / _scenario.Instances;
+            instance.Throw(route.Name, _scenario.ThrowsOnFailure && failed > 0 ? double.PositiveInfinity : throwing);
+        }
+
+        foreach (var (kind, perSecond) in _scenario.Exceptions)
+        {
+            instance.Throw(kind, perSecond(moment) * seconds / _scenario.Instances);
         }
 
         _twentiethFailureAt ??= _failures >= 20 ? _now : null;

@@ -1,0 +1,92 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
+
+namespace Quicksilver.Model;
+
+/// <summary>The kinds of exceptions that an instance has thrown since its last report.</summary>
+/// <param name="Build">The same for all instances with the same code.</param>
+internal sealed record ExceptionFigures(string Build, string[] Kinds)
+{
+    /// <summary>How many kinds one report carries.</summary>
+    public const int MaxKinds = 16;
+}
+
+/// <summary>
+/// Keeps a sample of the exceptions that the runtime raises, whoever catches them. The thread that throws only stores a reference. The
+/// stack is read for the report, when it reaches from the throw to the catch. One thread at a time may read.
+/// </summary>
+internal sealed class ExceptionListener : IDisposable
+{
+    /// <summary>Exceptions are grouped by type and operation, so that a flood in one group does not crowd the others out.</summary>
+    private const int Groups = 16;
+
+    private const int SamplesOfGroup = 32;
+
+    private static readonly string s_build = $"{Assembly.GetEntryAssembly()?.ManifestModule.ModuleVersionId:N}";
+
+    private static WeakReference? s_firstHost;
+    private static volatile bool s_hasSeveralHosts;
+
+    private readonly Exception?[] _samples = new Exception?[Groups * SamplesOfGroup];
+    private readonly int[] _thrown = new int[Groups];
+    private readonly AsyncLocal<OpenRequest?> _current;
+
+    private ExceptionListener(AsyncLocal<OpenRequest?> current) => _current = current;
+
+    /// <param name="host">The same object for all keyspaces of a host.</param>
+    public static ExceptionListener Start(object? host, AsyncLocal<OpenRequest?> current)
+    {
+        if (Interlocked.CompareExchange(ref s_firstHost, new(host), null) is { } first && first.Target != host)
+        {
+            s_hasSeveralHosts = true;
+        }
+
+        var listener = new ExceptionListener(current);
+        AppDomain.CurrentDomain.FirstChanceException += listener.OnThrown;
+        return listener;
+    }
+
+    public ExceptionFigures Read()
+    {
+        // Each await throws the same exception again.
+        var sample = new HashSet<Exception>(ReferenceEqualityComparer.Instance);
+        for (var i = 0; i < _samples.Length; i++)
+        {
+            if (Interlocked.Exchange(ref _samples[i], null) is { } exception)
+            {
+                sample.Add(exception);
+            }
+        }
+
+        Array.Clear(_thrown);
+        string[] kinds = [.. sample.Select(ExceptionKind.Of).OfType<string>().Distinct()];
+        Random.Shared.Shuffle(kinds);
+        return new(s_build, [.. kinds.Take(ExceptionFigures.MaxKinds)]);
+    }
+
+    public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnThrown;
+
+    /// <summary>Invariant: it neither throws, nor waits, nor runs code of the application.</summary>
+    [SuppressMessage("Security", "CA5394", Justification = "The sample is no secret.")]
+    private void OnThrown(object? sender, FirstChanceExceptionEventArgs thrown)
+    {
+        // Only a request tells to which of several hosts an exception belongs. A timeout of HttpClient looks like a cancellation.
+        var (exception, request) = (thrown.Exception, _current.Value);
+        if ((request is null && s_hasSeveralHosts)
+            || exception is OutOfMemoryException or OperationCanceledException { InnerException: not TimeoutException })
+        {
+            return;
+        }
+
+        var hash = HashCode.Combine(RuntimeHelpers.GetHashCode(exception.GetType()), RuntimeHelpers.GetHashCode(request?.Operation));
+        var group = (int)((uint)hash % Groups);
+        var earlier = (Interlocked.Increment(ref _thrown[group]) - 1) & int.MaxValue;
+        var slot = earlier < SamplesOfGroup ? earlier : Random.Shared.Next(earlier);
+        if (slot < SamplesOfGroup)
+        {
+            Volatile.Write(ref _samples[(group * SamplesOfGroup) + slot], exception);
+        }
+    }
+}
