@@ -208,7 +208,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await Eventually.TrueAsync(async () => (await QsAsync($"readers {_keyspace}")).Split("shop@").Length == 3, "both reports", Stop);
         var done = await _cluster.QsAsync("hub", "flag", "off", _keyspace, "checkout", "--wait", "60s");
         Assert.True(done.ExitCode == ExitCodes.Ok, done.Errors);
-        Assert.Contains("2 of 2 reporting instances", done.Errors, StringComparison.Ordinal);
+        Assert.Contains("2 of 2 instances", done.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("on", new[] { near.Settings["checkout"], far.Settings["checkout"] }, StringComparer.Ordinal);
 
         proxy.BlackHole();

@@ -29,9 +29,11 @@ internal sealed class Site : IAsyncDisposable
     public IReadOnlyCollection<string> Log => _log.Lines;
 
     /// <param name="view">What it sees; null for what is there.</param>
-    public static async Task<Site> StartAsync(IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null, Action<DashboardOptions>? change = null)
+    /// <param name="deadline">For calls that must fail; null for one that a busy machine keeps.</param>
+    public static async Task<Site> StartAsync(
+        IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null, Action<DashboardOptions>? change = null, TimeSpan? deadline = null)
     {
-        var options = new DashboardOptions { MayWrite = mayWrite, Users = { new("operator", Key) }, Deadline = Eventually.Deadline };
+        var options = new DashboardOptions { MayWrite = mayWrite, Users = { new("operator", Key) }, Deadline = deadline ?? Eventually.Deadline };
         change?.Invoke(options);
         foreach (var gateway in gateways)
         {

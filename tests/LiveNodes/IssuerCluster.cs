@@ -5,14 +5,17 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Testing;
 
-/// <summary>A secured hub of one and the region eu in this process, with a <see cref="TestIssuer"/> named <c>idp</c>.</summary>
+/// <summary>A secured hub and the region eu in this process, with a <see cref="TestIssuer"/> named <c>idp</c>.</summary>
 public sealed class IssuerCluster : IAsyncLifetime
 {
     private readonly TempDirectory _directory = new();
 
     public LiveCluster Live { get; private set; } = null!;
 
-    /// <summary>Of both nodes.</summary>
+    /// <summary>How many members the hub has.</summary>
+    public int Members { get; init; } = 1;
+
+    /// <summary>Of all nodes.</summary>
     public LogLines Log { get; } = new();
 
     public string Certificate => PathOf("ca/admin.pem");
@@ -29,8 +32,8 @@ public sealed class IssuerCluster : IAsyncLifetime
     {
         var authority = CertificateAuthority.Create(PathOf("ca"), "prod", TimeProvider.System);
         authority.IssueApplication("admin", CertificateAuthority.DefaultLife).Dispose();
-        Live = LiveCluster.Create(hubs: 1, proxied: false, Secure, Log);
-        await Task.WhenAll(Issuer.StartAsync(), Task.Run(() => Live.StartAsync("hub", Stop)), Task.Run(() => Live.StartAsync("eu", Stop)));
+        Live = LiveCluster.Create(Members, proxied: false, Secure, Log);
+        await Task.WhenAll([Issuer.StartAsync(), .. Live.Hubs.Append("eu").Select(node => Task.Run(() => Live.StartAsync(node, Stop)))]);
         await QsAsync($"access issuer add idp {Issuer.Url} --audience {TestIssuer.Audience} --ca {Issuer.AuthorityFile} --name-claim name");
 
         NodeSettings Secure(NodeSettings settings)
@@ -53,7 +56,7 @@ public sealed class IssuerCluster : IAsyncLifetime
     public async Task<string> RunAsync(string line, int code = 0)
     {
         var run = await QsRun.StartAsync(
-            [.. line.Split(' '), "--gateway", Live.Gateway("hub"), "--certificate", Certificate, "--timeout", "60"]);
+            [.. line.Split(' '), "--gateway", Live.Gateway(Live.Hubs[0]), "--certificate", Certificate, "--timeout", "60"]);
         Assert.True(run.ExitCode == code, $"qs {line} ended with {run.ExitCode}: {run.Output}{run.Errors}");
         return run.Output + run.Errors;
     }

@@ -122,7 +122,7 @@ public sealed class SerializerTests : IDisposable
         Status with { FailingLoops = [Failing], CertificateEnd = DateTimeOffset.UnixEpoch, RenewalAdvice = "Run", CertificateKey = "key" },
         Status with { FeatureLevel = 8, OldDownstreams = [new(Node, Region, "", new(5))] },
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
-        Status with { Holds = ["routes why"], Undecided = ["shop why"] },
+        Status with { Holds = ["routes why"], Undecided = ["shop why"], Unapproved = ["flags"] },
         Context with { Dismissed = Position.History },
         new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99), FeatureLevel = 7, IsFarAhead = true },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)
@@ -139,7 +139,7 @@ public sealed class SerializerTests : IDisposable
             Application = "shop", Prefixes = ["shop/"], Causes = [5], CauseDurations = [TimeSpan.FromSeconds(1)], NamesCauses = true,
             StartAge = TimeSpan.FromSeconds(9), StartRevision = new(6), IsStarting = true, IsCrashed = true,
         },
-        Reader, new LatestChange(Keyspace.Name, new(3)), new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
+        Reader, new LatestChange(Keyspace.Name, new(3)) { Age = TimeSpan.FromSeconds(4) }, new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
         new ReaderTableStatus(1, TimeSpan.FromSeconds(2), true), Status with { Readers = new(1, TimeSpan.FromSeconds(2), true) },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)), IsOwnRing = true },

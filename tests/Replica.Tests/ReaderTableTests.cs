@@ -163,7 +163,7 @@ public sealed class ReaderTableTests
 
         Pass(3_600);
         Assert.True(Applications() is [{ Troubles: [{ Ages.Length: 7, Example: "r6 has stopped reporting" or "r6: bad value" }] }]);
-        _time.Advance(ReaderTable.RingRetention);
+        _time.Advance(ReaderTable.Retention);
         Assert.Equal(0, _nodes[0].Describe().RingReaders);
     }
 

@@ -50,7 +50,7 @@ internal static class FlagCommands
 
         public async Task<int> EditAsync(ParseResult parsed, Invocation run, FlagEdit edit, bool mustExist = false)
         {
-            var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(Keyspace), parsed.GetValue(Now));
+            var target = await FlagWrite.BeforeCommitAsync(edit, WriteTarget.OpenAsync(run, parsed.GetRequiredValue(Keyspace), parsed.GetValue(Now)));
             return await new FlagWrite(run, target, parsed.GetRequiredValue(Flag), edit, parsed.GetValue(OverrideGuard), parsed.GetValue(Exact))
                 .RunAsync(mustExist);
         }

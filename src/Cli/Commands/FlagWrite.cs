@@ -19,7 +19,7 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         var named = new NamedFlag(run, target.Keyspace.Name.Value, name, isPushed: target.PushedTo is not null);
         var similar = new SimilarFlags(run, target, name);
         var isSwitchOff = edit is FlagEdit.Switch { IsOn: false };
-        var written = await _change.WriteAsync(mustExist || !isExact);
+        var written = await BeforeCommitAsync(edit, _change.WriteAsync(mustExist || !isExact));
         if (written is null && !mustExist)
         {
             if (await similar.FindObjectionAsync(isSwitchOff) is { } objection)
@@ -45,6 +45,20 @@ internal sealed class FlagWrite(Invocation run, WriteTarget target, string name,
         await WriteBackAsync(written, mayBePushing: code == ExitCodes.Unknown);
         await (code == ExitCodes.Ok ? named.ExplainAsync(before, flag, edit) : Task.CompletedTask);
         return code == ExitCodes.Ok && isSwitchOff && !isExact && await similar.ReportStillOnAsync(flag.Name) ? ExitCodes.Error : code;
+    }
+
+    /// <summary>Awaits a step before which nothing is written. If a kill switch fails in it for lack of the hub, the error says that first.</summary>
+    public static async Task<T> BeforeCommitAsync<T>(FlagEdit edit, Task<T> step)
+    {
+        try
+        {
+            return await step;
+        }
+        catch (QuicksilverException e) when (edit is FlagEdit.Switch { IsOn: false }
+            && e is { Code: QuicksilverErrorCode.Unavailable, Outcome: WriteOutcome.NotAWrite or WriteOutcome.NotCommitted })
+        {
+            throw new QuicksilverException(e.Code, $"Nothing was switched off. {e.Message}", e.Outcome, e);
+        }
     }
 
     private async Task<int> FinishAsync(WrittenFlag written)

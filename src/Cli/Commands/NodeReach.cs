@@ -10,9 +10,9 @@ internal static class NodeReach
     public const int MaxNamed = 10;
 
     /// <summary>The time in which a connected node gets a change.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Waits a short time for the nodes that may catch up, and returns those that are still behind.</summary>
     public static async Task<(Inspection Inspection, List<NodeStatus> Behind)> WaitAsync(

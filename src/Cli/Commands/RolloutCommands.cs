@@ -97,12 +97,10 @@ internal static class RolloutCommands
             return ExitCodes.ConditionFailed;
         }
 
-        RolloutReports.Write(run, name, state, done);
-        if (order.Kind is OrderKind.Abort or OrderKind.Discard or OrderKind.Push)
-        {
-            await RingReach.ReportAsync(run, name, ReadOptions.Linearizable);
-        }
-
+        // A check can take seconds if a node is down. People read first that the order is done, and only JSON waits for the regions.
+        var finding = order.Kind is OrderKind.Abort or OrderKind.Discard or OrderKind.Push ? RingReach.FindAsync(run, name) : null;
+        RolloutReports.Write(run, name, state, run.Json && finding is not null ? await finding : null, done);
+        RingReach.Report(run, finding is null ? [] : [await finding]);
         return ExitCodes.Ok;
     }
 }

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;
 
-/// <summary>The option <c>--wait</c>: waits until every instance that reports has the latest change of a keyspace.</summary>
+/// <summary>The option <c>--wait</c>: waits until every instance has the latest change of a keyspace.</summary>
 internal static class Receipt
 {
     private const double DefaultSeconds = 10;
@@ -18,7 +18,7 @@ internal static class Receipt
         var timed = TimeOptions.Seconds("--wait", "", 0, 0.1, 3_600).CustomParser!;
         return new("--wait")
         {
-            Description = $"Wait up to this long, by default {DefaultSeconds}s, until all instances that report have the change",
+            Description = $"Wait up to this long, by default {DefaultSeconds}s, until all instances have the change",
             HelpName = "TIME", Arity = ArgumentArity.ZeroOrOne,
             CustomParser = result => result.Tokens.Count == 0 ? DefaultSeconds : timed(result),
         };
@@ -29,10 +29,12 @@ internal static class Receipt
     public static async Task<(ReaderCensus Census, int Code)> WaitAsync(Invocation run, KeyspaceName keyspace, string? key, double seconds)
     {
         await using var connection = run.Connect();
-        var (began, goals) = (run.Time.GetTimestamp(), new Dictionary<KeyspaceName, Revision>());
+        var began = run.Time.GetTimestamp();
+        ReaderReceipt? receipt = null;
         while (true)
         {
-            var receipt = ReaderReceipt.Of(await ReaderCensus.TakeAsync(connection, keyspace, run.Deadline, run.Cancellation), key, goals);
+            var census = await ReaderCensus.TakeAsync(connection, keyspace, run.Deadline, run.Cancellation);
+            receipt = ReaderReceipt.Of(census, key, receipt?.Goals, run.Time.GetUtcNow());
             if (receipt.IsComplete || run.Time.GetElapsedTime(began).TotalSeconds >= seconds)
             {
                 foreach (var text in receipt.Details().Append(receipt.Summary(keyspace)))

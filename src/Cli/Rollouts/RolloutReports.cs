@@ -18,21 +18,21 @@ internal static class RolloutReports
         {
             run.EndWithReader();
             var rollouts = new RolloutClient(run.Client);
-            if (parsed.GetValue(keyspace) is { } name)
+            var name = parsed.GetValue(keyspace);
+            List<(string Name, RolloutState State)> all = name is null
+                ? await rollouts.ListAsync(run.Cancellation).ToListAsync(run.Cancellation)
+                : [(name, await rollouts.ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Session, run.Cancellation))];
+            var reaches = await RingReach.FindAsync(run, all.ConvertAll(staged => staged.Name));
+            foreach (var (staged, reach) in all.Zip(reaches))
             {
-                var state = await rollouts.ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Session, run.Cancellation);
-                Write(run, name, state);
-                if (!run.Json)
+                Write(run, staged.Name, staged.State, reach);
+                if (name is not null && !run.Json)
                 {
-                    WriteRings(run, name, state);
-                    await RingReach.ReportAsync(run, name, ReadOptions.Session);
+                    WriteRings(run, name, staged.State, reach);
                 }
-
-                return ExitCodes.Ok;
             }
 
-            var all = await rollouts.ListAsync(run.Cancellation).ToListAsync(run.Cancellation);
-            all.ForEach(staged => Write(run, staged.Name, staged.State));
+            RingReach.Report(run, reaches);
             await (all.Count == 0 ? run.Errors.WriteLineAsync("qs: No keyspace is staged.") : Task.CompletedTask);
             return ExitCodes.Ok;
         });
@@ -86,27 +86,29 @@ internal static class RolloutReports
                     case var _ when state.Discarded is var (start, end) && start <= awaited && written < end:
                         await run.Errors.WriteLineAsync(
                             $"qs: The change of '{name}' was discarded, or reverted or replaced by its writers.");
-                        return Fail(state);
+                        return await FailAsync(state);
                     case var _ when state.Finished >= written:
                     case RolloutPhase.Idle when !await DiffersAsync(state.Finished > 0 ? state.Finished : long.MaxValue):
                         var result = RolloutResult.OfFinished(state);
                         var done = state.Finished >= written
                             ? $"all rings of {name} have the change"
                             : $"All rings of {name} match {RolloutNames.Next(name)}.";
-                        Write(run, name, state, done, result);
+                        var reach = await RingReach.FindAsync(run, name);
+                        Write(run, name, state, reach, done, result);
                         if (result.Doubts.Count > 0)
                         {
                             await run.Errors.WriteLinesAsync(
                                 $"qs: Warning: the latest change passed with doubts.{DoubtReport.List(result.Doubts)}");
                         }
 
+                        Report(reach);
                         return ExitCodes.Ok;
                     case RolloutPhase.Held when state.Source < written && await rollouts.IsHoldEndingAsync(name, state, run.Cancellation):
                         continue;
                     case RolloutPhase.Held:
                         await run.Errors.WriteLineAsync(
                             $"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name, state)}");
-                        return Fail(state);
+                        return await FailAsync(state);
                 }
 
                 var text = state is { Phase: RolloutPhase.Idle, Plan.IsFrozen: not true } ? "the rollout is about to start" : RolloutWords.Describe(state);
@@ -121,15 +123,20 @@ internal static class RolloutReports
             }
         }
 
-        int Fail(RolloutState state)
+        async Task<int> FailAsync(RolloutState state)
         {
+            var reach = await RingReach.FindAsync(run, name);
             if (run.Json)
             {
-                Write(run, name, state, result: RolloutResult.TakenBack);
+                Write(run, name, state, reach, result: RolloutResult.TakenBack);
             }
 
+            Report(reach);
             return ExitCodes.ConditionFailed;
         }
+
+        // A pipeline usually may not see the cluster, and need not read that in each run.
+        void Report(RingReach reach) => RingReach.Report(run, reach.IsHidden ? [] : [reach]);
 
         // True if a rollout that began before this command has all that is written. Then later writes are not waited for.
         async Task<bool> HasAllWritesAsync(RingStep first) =>
@@ -140,9 +147,11 @@ internal static class RolloutReports
             .CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), finished, run.Cancellation).AnyAsync(run.Cancellation);
     }
 
+    /// <param name="reach">Null if the regions were not checked.</param>
     /// <param name="text">What to say to people; by default the state.</param>
     /// <param name="result">By default that of the latest rollout.</param>
-    public static void Write(Invocation run, string name, RolloutState state, string? text = null, RolloutResult? result = null)
+    public static void Write(
+        Invocation run, string name, RolloutState state, RingReach? reach, string? text = null, RolloutResult? result = null)
     {
         if (!run.Json)
         {
@@ -166,6 +175,7 @@ internal static class RolloutReports
             }
 
             json.WriteEndArray();
+            RingReach.Write(json, reach?.Regions);
             json.WriteStartArray("untested");
             foreach (var application in state.Untested)
             {
@@ -179,14 +189,15 @@ internal static class RolloutReports
         });
     }
 
-    private static void WriteRings(Invocation run, string name, RolloutState state)
+    private static void WriteRings(Invocation run, string name, RolloutState state, RingReach reach)
     {
         var plan = state.Plan!;
         var table = new TextTable(("ring", 0), ("regions", 0), ("keyspace", 0), ("state", 0), ("since", 0));
         for (var ring = 1; ring <= plan.Rings.Count; ring++)
         {
             var since = ring <= state.Ring ? $"{run.Corrections.ToDate(new(state.Steps[ring - 1].Began)):u}" : "";
-            table.Add($"{ring}", plan.Rings[ring - 1], RolloutNames.Ring(name, ring), RolloutWords.Describe(state, ring), since);
+            var has = RolloutWords.Describe(state, ring) + reach.DescribeExceptions(ring);
+            table.Add($"{ring}", plan.Rings[ring - 1], RolloutNames.Ring(name, ring), has, since);
         }
 
         run.WriteLines(table.Render(width: null).TrimEnd('\n'));

@@ -72,6 +72,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     public IReadOnlyList<Unreachable> Unreachable =>
         RevocationDiagnosis.Explain([.. _unreachable.Select(WithAdvice), .. _absent.Describe(_nodes)], _nodes);
 
+    /// <summary>What the hub knows of all regions; null if no node of the hub has answered.</summary>
+    public Overview? Overview => _overview;
+
     /// <summary>Replicas in applications that pull from the nodes that were found. They have no gateway.</summary>
     public IEnumerable<ChildStatus> Embedded =>
         _nodes.SelectMany(node => node.Children).Where(child => child.Gateway.Length == 0).DistinctBy(child => child.Node);

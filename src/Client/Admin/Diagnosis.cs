@@ -204,6 +204,14 @@ internal static class Diagnosis
                 "quicksilverrolloutundecided", null, $"qs rollout status {doubt[0]}") with { Subject = doubt[0] };
         }
 
+        foreach (var name in leaders.FirstOrDefault()?.Unapproved ?? [])
+        {
+            yield return Say(
+                ProblemKind.RolloutUnapproved, HealthLevel.Attention,
+                $"A change of keyspace '{name}' has passed its bake, and waits for an approval. 'qs rollout status {name}' shows how to give it.",
+                "a-rollout-waits-for-an-approval", null, $"qs rollout status {name}") with { Subject = name };
+        }
+
         if (members.Length == 2)
         {
             yield return Say(

@@ -216,6 +216,10 @@ public sealed record NodeStatus(
     [Id(154)]
     internal string[]? Undecided { get; init; }
 
+    /// <summary>Of a hub node: the names of the first keyspaces whose change waits for an approval.</summary>
+    [Id(155)]
+    internal string[]? Unapproved { get; init; }
+
     /// <summary>Null outside of a survey.</summary>
     [Id(95)]
     internal ReaderTableStatus? Readers { get; init; }

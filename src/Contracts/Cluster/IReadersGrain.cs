@@ -94,7 +94,12 @@ internal sealed record ReaderTableStatus(
 }
 
 [GenerateSerializer, Immutable, Alias("qs.LatestChange")]
-internal sealed record LatestChange([property: Id(0)] KeyspaceName Keyspace, [property: Id(1)] Revision Revision);
+internal sealed record LatestChange([property: Id(0)] KeyspaceName Keyspace, [property: Id(1)] Revision Revision)
+{
+    /// <summary>The time since the change. Null if the change log no longer has it, and from nodes of version 0.7.</summary>
+    [Id(2)]
+    public TimeSpan? Age { get; init; }
+}
 
 /// <param name="Changes">Of the keyspace and of each of its rings, if the node has them.</param>
 [GenerateSerializer, Immutable, Alias("qs.ReadersAnswer")]

@@ -51,4 +51,5 @@ internal enum ProblemKind : byte
     ShardsMoving = 44,
     ShardsBlocked = 45,
     OldReplica = 46,
+    RolloutUnapproved = 47,
 }

@@ -46,9 +46,9 @@ internal static class Headline
     /// <param name="problems">The worst problem is the first.</param>
     private static string Summarize(Problem[] problems)
     {
-        if (problems.Length > 1 && problems.All(problem => problem.Kind == ProblemKind.RolloutHeld))
+        if (problems.Length > 1 && problems.All(ProblemPlaces.IsOfRollout))
         {
-            return $"{problems.Length} rollouts are held.";
+            return $"{problems.Length} rollouts {(problems.All(problem => problem.Kind == ProblemKind.RolloutHeld) ? "are held" : "wait for a person")}.";
         }
 
         return problems is [var worst, ..] && ProblemWords.Of(worst) is { } words ? $"{words.Title}." : "The cluster needs attention.";

@@ -9,7 +9,8 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal static class ProblemPlaces
 {
-    public static bool IsOfRollout(Problem problem) => problem.Kind is ProblemKind.RolloutHeld or ProblemKind.RolloutUndecided;
+    public static bool IsOfRollout(Problem problem) =>
+        problem.Kind is ProblemKind.RolloutHeld or ProblemKind.RolloutUndecided or ProblemKind.RolloutUnapproved;
 
     public static bool IsOfCaller(Problem problem) => problem.Kind is ProblemKind.CertificateOfCallerExpires or ProblemKind.RightsExpire;
 

@@ -25,6 +25,7 @@ internal sealed record ProblemWords(string Label, string Title)
             ProblemKind.MemberNotJoined => new("a member has not joined", $"Node {subject} has not joined the hub"),
             ProblemKind.RolloutHeld => new("held", $"The rollout of keyspace {subject} is held"),
             ProblemKind.RolloutUndecided => new("needs a decision", $"The rollout of {subject} needs a decision"),
+            ProblemKind.RolloutUnapproved => new("needs an approval", $"The rollout of {subject} needs an approval"),
             ProblemKind.StagedCopies => new("staged keyspace", "A staged keyspace is not set up completely"),
             ProblemKind.CertificateOfCallerExpires => new("certificate expires", $"The certificate of {subject} is expiring"),
             ProblemKind.RightsExpire => new("rights expire", $"The rights of {subject} are expiring"),

@@ -74,10 +74,10 @@ internal sealed class FlagRoutes(ClusterClients clients, FlagCache cache, TimePr
         var request = query.Read<ListRequest>();
         request.User?.ThrowIfUnusable();
         var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(request.Zone));
-        var copies = ServedFlag.CopiesOf(query, request.Rings);
+        var served = new ServedFlags(query, request.Rings, now, zone);
 
         // Each ring is as the first one or as the stable copy.
-        IKeyspace[] searched = [query.Keyspace, .. copies.Take(1), .. copies.Skip(1).TakeLast(1)];
+        IKeyspace[] searched = [query.Keyspace, .. served.Copies.Take(1), .. served.Copies.Skip(1).TakeLast(1)];
         var found = await (request.Only ?? new()).RunAsync(request.Search, searched, cache, query.Cancellation).ConfigureAwait(false);
         var flags = new ListedFlag?[found.Keys.Count];
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxReadsAtOnce, CancellationToken = query.Cancellation };
@@ -85,7 +85,7 @@ internal sealed class FlagRoutes(ClusterClients clients, FlagCache cache, TimePr
         {
             var key = found.Keys[i];
             var entry = await query.Keyspace.GetAsync(key, PageQuery.SmallValues, stop).ConfigureAwait(false);
-            var rings = await ServedFlag.ReadAsync(copies, key, entry, now, zone, stop).ConfigureAwait(false);
+            var rings = await served.ReadAsync(key, entry).ConfigureAwait(false);
             if (entry is null)
             {
                 flags[i] = Array.Exists(rings, ring => ring.View is not null) ? new(key.Memory, 0, null, null, rings) : null;
@@ -133,9 +133,9 @@ internal sealed class FlagRoutes(ClusterClients clients, FlagCache cache, TimePr
     private async Task<ServedFlag[]> ReadRingsAsync(PageQuery query)
     {
         var request = query.Read<RingsRequest>();
-        var (key, copies, zone) = (Key.From(request.Key), ServedFlag.CopiesOf(query, request.Rings), ViewerZone.Find(request.Zone));
+        var (key, served) = (Key.From(request.Key), new ServedFlags(query, request.Rings, time.GetUtcNow(), ViewerZone.Find(request.Zone)));
         var latest = await query.Keyspace.GetAsync(key, PageQuery.SmallValues, query.Cancellation).ConfigureAwait(false);
-        return await ServedFlag.ReadAsync(copies, key, latest, time.GetUtcNow(), zone, query.Cancellation).ConfigureAwait(false);
+        return await served.ReadAsync(key, latest).ConfigureAwait(false);
     }
 
     /// <summary>Null if the application does not read the key.</summary>

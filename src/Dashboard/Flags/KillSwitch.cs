@@ -7,11 +7,12 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Switches a flag off in all rings with its user's rights, as <c>qs flag off --now</c>.</summary>
+/// <summary>
+/// Switches a flag off in all rings with its user's rights, as <c>qs flag off --now</c>. Invariant: after an error, readers have
+/// the flag as before, unless the outcome of the error is unknown. The page says so.
+/// </summary>
 internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summaries, RolloutChanges orders, AuditLog log) : IRoutes
 {
-    private const string Retry = "The flag is saved as off, but readers may still have it. Try again.";
-
     private sealed record Request(string Name, bool OverridesGuard = false);
 
     public IEnumerable<Route> Routes =>
@@ -59,7 +60,10 @@ internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summa
             : hadEdits ? "Its other unreleased edits stay saved, and pass the rings as usual." : null;
         if (refusal is not null)
         {
-            throw Conflict($"{Retry} {refusal} {note}".TrimEnd());
+            var why = $"{refusal} {note}".TrimEnd();
+            throw isUnknown
+                ? new QuicksilverException(QuicksilverErrorCode.OutcomeUnknown, why, WriteOutcome.Unknown)
+                : Conflict($"The flag is saved as off, but that was not pushed to the rings. {why}");
         }
 
         var stillOn = await DescribeStillOnAsync(query.Client.Keyspace(name), written.Edited.Flag.Name).ConfigureAwait(false);
@@ -94,13 +98,17 @@ internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summa
         {
             throw Conflict(e.Message);
         }
+        catch (QuicksilverException e) when (e.Outcome == WriteOutcome.Unknown)
+        {
+            throw Conflict("The hub has not answered. The flag may be saved as off, but that was not pushed to the rings. Try again.");
+        }
     }
 
     /// <returns>Why it was not pushed, or null; and whether the hub may still push it.</returns>
     private async Task<(string? Refusal, bool IsUnknown)> PushAsync(
         IQuicksilverClient client, KeyspaceSummary keyspace, WrittenFlag written, string by)
     {
-        var key = written.Edited.Flag.Name;
+        var (key, isOrdered) = (written.Edited.Flag.Name, false);
         try
         {
             var seen = await new RolloutClient(client).ReadForPushAsync(keyspace.Name, [key], CancellationToken.None).ConfigureAwait(false);
@@ -109,6 +117,7 @@ internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summa
                 return ("Another writer has changed it since.", false);
             }
 
+            isOrdered = true;
             var change = new UserChange(by, "rollout push", keyspace.Name, [key], null);
             var refusal = await orders.SendAsync(new(client), new(OrderKind.Push) { Keys = seen }, change, CancellationToken.None)
                 .ConfigureAwait(false);
@@ -117,7 +126,7 @@ internal sealed class KillSwitch(ClusterClients clients, KeyspaceSummaries summa
         }
         catch (QuicksilverException e)
         {
-            return (e.Message, e.Outcome != WriteOutcome.NotCommitted);
+            return (e.Message, isOrdered && e.Outcome != WriteOutcome.NotCommitted);
         }
     }
 

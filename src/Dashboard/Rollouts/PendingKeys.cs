@@ -15,6 +15,18 @@ internal sealed class PendingKeys(IQuicksilverClient client, KeyspaceSummary sta
     /// <summary>Copies of a key expire at slightly different times. The hub tolerates more, so it finds no key that is not listed.</summary>
     private static readonly TimeSpan s_expiryDrift = TimeSpan.FromSeconds(4);
 
+    /// <param name="Last">The last write of each key.</param>
+    /// <param name="Started">The last write of each key before the latest rollout started.</param>
+    /// <param name="Finished">Writes up to this revision have passed all rings.</param>
+    public sealed record Authors(KeyWrites Last, KeyWrites Started, long Finished)
+    {
+        /// <summary>Who wrote the key for the latest rollout, if another writer has changed it since, as with a kill switch.</summary>
+        public string? EarlierBy(Key key) =>
+            Started.Find(key) is { } write && write.Revision.Value > Finished && write.Principal != Last.Find(key)?.Principal
+                ? write.Principal
+                : null;
+    }
+
     private string Next => RolloutNames.Next(staged.Name);
 
     private string Stable => RolloutNames.Stable(staged.Name);
@@ -39,7 +51,7 @@ internal sealed class PendingKeys(IQuicksilverClient client, KeyspaceSummary sta
         return [.. read.OfType<KeyDifference>().Where(HasOtherContent)];
     }
 
-    /// <summary>All readable keys with their authors, and the <see cref="PendingList"/> with which they can be discarded.</summary>
+    /// <summary>All readable keys with their authors, and the <see cref="PendingList"/> with which they can be discarded or sent.</summary>
     public async Task<object> ListAsync()
     {
         await client.Catalog.FindAsync(Next, ReadOptions.Linearizable, cancellation).ConfigureAwait(false);
@@ -50,24 +62,70 @@ internal sealed class PendingKeys(IQuicksilverClient client, KeyspaceSummary sta
         if (keys.Count > PendingList.MaxKeys)
         {
             throw new BadRequestException(
-                $"More than {PendingList.MaxKeys} keys are pending, which is too many to list. Use 'qs rollout discard {staged.Name}'.",
+                $"More than {PendingList.MaxKeys} keys are pending, which is too many to list. "
+                    + $"Use 'qs rollout discard {staged.Name}' or 'qs rollout resume {staged.Name}'.",
                 StatusCodes.Status409Conflict);
         }
 
-        var writes = await FindWritesAsync(keys.Select(one => one.Key)).ConfigureAwait(false);
+        var authors = await FindAuthorsAsync([.. keys.Select(one => one.Key)]).ConfigureAwait(false);
         var digest = PendingList.DigestOf(keys.Where(one => one.IsContent).Select(one => (one.Key, one.Revision)));
         return new
         {
-            Keys = keys.Select(one => new { Key = one.Key.Memory, one.Kind, By = writes.Find(one.Key)?.Principal }),
+            Keys = keys.Select(one => new
+            {
+                Key = one.Key.Memory, one.Kind, By = authors.Last.Find(one.Key)?.Principal, EarlierBy = authors.EarlierBy(one.Key),
+            }),
             Listed = RolloutChanges.NameOf(new PendingList(keys.Count, seen, digest)),
         };
     }
 
-    /// <summary>The last writes of some keys, as far as the caller may see their authors.</summary>
-    public async Task<KeyWrites> FindWritesAsync(IEnumerable<Key> keys)
+    /// <summary>As far as the caller may see them.</summary>
+    public async Task<Authors> FindAuthorsAsync(IReadOnlyList<Key> keys)
+    {
+        var last = await FindWritesAsync(keys, null).ConfigureAwait(false);
+        var rewritten = keys.Where(key => state.Source > state.Finished && last.Find(key)?.Revision.Value > state.Source);
+        return new(last, await FindWritesAsync(rewritten, new(state.Source + 1)).ConfigureAwait(false), state.Finished);
+    }
+
+    /// <summary>The first keys of a held change that were written again or pushed since, each as the rings had it.</summary>
+    /// <param name="intact">Keys that are still pending as they were.</param>
+    public async Task<List<(KeyDifference Change, AuditEntry Write)>> ReadReplacedAsync(IReadOnlySet<Key> intact, int limit)
+    {
+        List<(KeyDifference, AuditEntry)> replaced = [];
+        if (state.Reason is null || state.Source <= state.Finished)
+        {
+            return replaced;
+        }
+
+        var source = new Revision(state.Source);
+        var page = await ReadAuditAsync(new() { Keyspace = Next, Before = source.Next }).ConfigureAwait(false);
+        var written =
+            from write in page.Entries
+            where write.Revision.Value > state.Finished
+            from change in write.Changes
+            where change.Kind != ChangeKind.PrefixDeleted && !intact.Contains(change.Key)
+            select (change.Key, Write: write);
+        try
+        {
+            foreach (var (key, write) in written.DistinctBy(one => one.Key).Take(limit))
+            {
+                var before = await client.Keyspace(Stable).History.GetAsync(key, source, withLargeValue: false, cancellation).ConfigureAwait(false);
+                var after = await client.Keyspace(Next).History.GetAsync(key, source, withLargeValue: false, cancellation).ConfigureAwait(false);
+                replaced.AddRange(new KeyDifference(key, before, after) is var change && HasOtherContent(change) ? [(change, write)] : []);
+            }
+        }
+        catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e) || e.Code == QuicksilverErrorCode.TooOld)
+        {
+            // The pending keys are still of use.
+        }
+
+        return replaced;
+    }
+
+    private async Task<KeyWrites> FindWritesAsync(IEnumerable<Key> keys, Revision? before)
     {
         var (writes, missing) = (new KeyWrites(), keys.ToHashSet());
-        var filter = new AuditFilter { Keyspace = Next, Limit = 1_000, WithAllKeys = true };
+        var filter = new AuditFilter { Keyspace = Next, Before = before, Limit = 1_000, WithAllKeys = true };
         for (var pages = 0; pages < MaxAuditPages && missing.Count > 0; pages++)
         {
             var page = await ReadAuditAsync(filter).ConfigureAwait(false);

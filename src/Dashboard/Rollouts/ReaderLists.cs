@@ -41,31 +41,32 @@ internal sealed class ReaderLists(ClusterClients clients, KeyspaceSummaries summ
         // An earlier census may not know the change yet, and would confirm the one before it.
         var census = await TakeAsync(keyspace, time.GetTimestamp(), context.RequestAborted).ConfigureAwait(false);
         var goals = ParseGoals(context.Request.Query["goals"].ToString());
-        var receipt = ReaderReceipt.Of(census, context.Request.Query["key"], goals);
+        var receipt = ReaderReceipt.Of(census, context.Request.Query["key"], goals, time.GetUtcNow());
         return new
         {
-            // The page repeats the goals, so that it does not wait for later writes. A census that lacks a node may lack the change.
-            Goals = census.NotAsked.Count == 0 ? string.Join(',', goals.Select(goal => $"{goal.Key}:{goal.Value}")) : null,
-            receipt.IsComplete, Summary = receipt.Summary(keyspace), NotAskedCount = census.NotAsked.Count,
+            Goals = receipt.Goals is null ? null
+                : string.Join(',', receipt.Goals.Select(goal => $"{goal.Key}:{goal.Value.Revision}:{goal.Value.WrittenAt.ToUnixTimeSeconds()}")),
+            receipt.IsComplete, Summary = receipt.Summary(keyspace),
             Details = receipt.Details().Take(summary.MaySteer ? MaxNotAsked : 0).ToList(),
         };
     }
 
-    private static Dictionary<KeyspaceName, Revision> ParseGoals(string text)
+    private static Dictionary<KeyspaceName, ReceiptGoal>? ParseGoals(string text)
     {
-        Dictionary<KeyspaceName, Revision> goals = [];
+        Dictionary<KeyspaceName, ReceiptGoal> goals = [];
         foreach (var goal in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (goal.Split(':') is not [var name, var number] || !KeyspaceName.TryParse(name, out var copy)
-                || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var revision))
+            if (goal.Split(':') is not [var name, var number, var written] || !KeyspaceName.TryParse(name, out var copy)
+                || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+                || !uint.TryParse(written, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
             {
                 throw new BadRequestException("'goals' must be those of an earlier answer.");
             }
 
-            goals[copy] = new(revision);
+            goals[copy] = new(new(revision), DateTimeOffset.FromUnixTimeSeconds(seconds));
         }
 
-        return goals;
+        return goals.Count == 0 ? null : goals;
     }
 
     private async Task<ReaderCensus> TakeAsync(KeyspaceName keyspace, long since, CancellationToken cancellation)

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/abort</c>, <c>/resume</c>, <c>/discard</c> and <c>/next</c>.</summary>
+/// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/ORDER</c>, with an order of <see cref="OrdersFor"/>.</summary>
 internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeProvider time) : IRoutes
 {
     public IEnumerable<Route> Routes =>
@@ -18,15 +18,20 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
     public static string[] OrdersFor(RolloutState state) => state.Phase switch
     {
         RolloutPhase.Copying => ["abort"],
-        RolloutPhase.Baking => state.Plan!.IsFrozen == true ? ["abort"] : ["abort", "next"],
-        RolloutPhase.Held => ["discard", "resume"],
+        RolloutPhase.Baking when state.Plan!.IsFrozen == true => ["abort"],
+        RolloutPhase.Baking when state.AwaitsApproval => ["abort", "approve"],
+        RolloutPhase.Baking when state.AwaitsDecision => ["abort", "accept-doubts"],
+        RolloutPhase.Baking when state is { Plan.IsStrict: true, OpenDoubt.Kind: DoubtKind.Collapsed, AcceptedDigest: null } =>
+            ["abort", "accept-collapse", "skip"],
+        RolloutPhase.Baking => ["abort", "skip"],
+        RolloutPhase.Held => state.Rejected is { HasCollapsed: true } ? ["discard", "resume", "accept-collapse"] : ["discard", "resume"],
         _ => [],
     };
 
-    /// <summary>The page sends it with <c>next</c>, so that a user skips only the bake that they have seen.</summary>
+    /// <summary>The page sends it with an order, so that a user lets only the change pass that they have seen, and only in that ring.</summary>
     public static string NameOf(RingStep step) => $"{step.Began}/{step.Revision}";
 
-    /// <summary>The page sends it with <c>discard</c>, so that a user discards only the keys that they have seen.</summary>
+    /// <summary>The page sends it with an order that ends a hold, so that a user discards or sends only the keys that they have seen.</summary>
     public static string NameOf(PendingList list) => $"{list.Count}/{list.Seen}/{list.Digest}";
 
     private static PendingList ParseList(string? name) =>
@@ -37,12 +42,15 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
     /// <summary>Returns when the hub has carried the order out.</summary>
     public async Task RunAsync(HttpContext context, string keyspace, string what, string by)
     {
-        var kind = what switch
+        RolloutOrder order = what switch
         {
-            "abort" => OrderKind.Abort,
-            "resume" => OrderKind.Resume,
-            "discard" => OrderKind.DiscardListed,
-            "next" => OrderKind.Next,
+            "abort" => new(OrderKind.Abort),
+            "resume" => new(OrderKind.Resume),
+            "discard" => new(OrderKind.DiscardListed),
+            "approve" => new(OrderKind.Next),
+            "skip" => new(OrderKind.Next) { Overrides = OverrideKind.Bake },
+            "accept-doubts" => new(OrderKind.Next) { Overrides = OverrideKind.Doubts },
+            "accept-collapse" => new(OrderKind.Resume) { Overrides = OverrideKind.Collapse },
             _ => throw new BadRequestException($"There is no change '{what}'.", StatusCodes.Status404NotFound),
         };
         var name = KeyspaceName.Parse(keyspace).Value;
@@ -55,16 +63,12 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
 
         var rollouts = new RolloutClient(await clients.OpenAsync(context, null, writes: 1).ConfigureAwait(false));
         var state = await rollouts.ReadAsync(name, ReadOptions.Linearizable, context.RequestAborted).ConfigureAwait(false);
-        var order = new RolloutOrder(kind)
-        {
-            Step = state.Steps.FirstOrDefault(one => NameOf(one) == step),
-            Overrides = kind == OrderKind.Next ? OverrideKind.Bake : null,
-            Listed = kind == OrderKind.DiscardListed ? ParseList(listed) : null,
-        };
+        var endsHold = what is "discard" or "resume" || (what is "accept-collapse" && listed is not null);
+        order = order with { Step = state.Steps.FirstOrDefault(one => NameOf(one) == step), Listed = endsHold ? ParseList(listed) : null };
         var change = new UserChange(by, $"rollout {what}", name, [], order.Listed is { } list ? $"{list.Count} listed keys" : null);
 
         // The hub would take a late abort as a hold, and the user would believe that the change was taken back.
-        var refusal = OrdersFor(state).Contains(what)
+        var refusal = OrdersFor(state).Contains(what) && endsHold == (state.Phase == RolloutPhase.Held)
             ? await SendAsync(rollouts, order, change, context.RequestAborted).ConfigureAwait(false)
             : $"Nothing was changed, because the state of '{name}' is now: {RolloutWords.Describe(state)}.";
         log.Write(change, refusal is null ? nameof(WriteOutcome.Committed) : nameof(WriteOutcome.NotCommitted));

@@ -7,12 +7,12 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Shows rollouts: <c>GET /api/rollouts</c>, <c>/KEYSPACE</c>, and below that <c>/difference</c>, <c>/pending</c> and <c>/staging</c>.</summary>
-internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries summaries, TimeProvider time) : IRoutes
+internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries summaries, OverviewFeed feed, TimeProvider time) : IRoutes
 {
     public IEnumerable<Route> Routes =>
         [Route.Json("/api/rollouts/*", AdminOperation.Connect, call => AnswerAsync(call.Context, call.Target.Keyspace, call.Rest))];
 
-    private const int MaxDifferences = 100, MaxRejected = 20;
+    private const int MaxDifferences = 100, MaxRejected = 20, MaxReplaced = 5;
     private const int MaxShownBytes = 32 * 1024;
 
     /// <param name="Value">Null if it is too long to show.</param>
@@ -27,7 +27,13 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
 
         /// <summary>Whether it was written after the latest rollout started, and so is not part of a change that was taken back.</summary>
         public bool IsLater { get; init; }
+
+        /// <inheritdoc cref="PendingKeys.Authors.EarlierBy"/>
+        public string? EarlierBy { get; init; }
     }
+
+    /// <param name="Region">Null for a person who may not see the cluster, as is the state.</param>
+    private sealed record Served(string? Region, int Ring, string Serves, string? State);
 
     /// <summary>Null for an unknown route.</summary>
     public async Task<object?> AnswerAsync(HttpContext context, string? keyspace, string? route)
@@ -43,7 +49,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         var staged = Array.Find(found.Keyspaces, one => one.State.Length > 0);
         return route switch
         {
-            null => Describe(staged ?? throw RolloutClient.NotStaged(name)),
+            null => await DescribeAsync(context, client, staged ?? throw RolloutClient.NotStaged(name)).ConfigureAwait(false),
             "difference" => await CompareAsync(context, client, staged ?? throw RolloutClient.NotStaged(name)).ConfigureAwait(false),
             "pending" => await PendingOf(context, client, staged ?? throw RolloutClient.NotStaged(name)).ListAsync().ConfigureAwait(false),
             "staging" => new { Staged = staged?.Name },
@@ -57,7 +63,8 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         do
         {
             var page = await summaries.ListAsync(context, client, new(SummaryKind.Staged, "", after)).ConfigureAwait(false);
-            all.AddRange(page.Keyspaces.Select(Describe).OfType<object>());
+            var described = await Task.WhenAll(page.Keyspaces.Select(one => DescribeAsync(context, client, one))).ConfigureAwait(false);
+            all.AddRange(described.OfType<object>());
             after = page.Next;
         }
         while (after is not null);
@@ -65,13 +72,45 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         return new { Rollouts = all };
     }
 
+    /// <summary>With what the regions serve, and with the last write. Both are read with the dashboard's own rights.</summary>
+    private async Task<object?> DescribeAsync(HttpContext context, IQuicksilverClient client, KeyspaceSummary keyspace)
+    {
+        var (own, cancellation) = (clients.OpenOwn(), context.RequestAborted);
+        own.Session = client.Session;
+        var seesCluster = context.Features.Get<CallerRights>()?.Operations.Contains(AdminOperation.SeeCluster) != false;
+        List<Served>? regions = null;
+        try
+        {
+            if (RegionPosition.Of(await feed.FindAsync(cancellation).ConfigureAwait(false)) is { } positions)
+            {
+                regions = (await ServedRegions.ReadAsync(own, keyspace.Name, positions, cancellation).ConfigureAwait(false)).ConvertAll(
+                    one => new Served(seesCluster ? one.Position.Region.Value : null, one.Ring, one.Word, seesCluster ? one.State : null));
+            }
+
+            var filter = new AuditFilter { Keyspace = RolloutNames.Next(keyspace.Name), Limit = 1 };
+            var last = await own.Catalog.ReadAuditPageAsync(filter, cancellation).ConfigureAwait(false);
+            return Describe(keyspace, regions, last.Entries is [var write, ..] ? write.Revision.Value : 0);
+        }
+        catch (QuicksilverException)
+        {
+            // The state is still of use, and the page says what is not known.
+            return Describe(keyspace, regions, null);
+        }
+    }
+
     public static long WallTime(KeyspaceSummary keyspace, long time) =>
         TimeCorrections.Parse(keyspace.Corrections).ToWall(new(time)).Value;
 
     /// <summary>Null as for <see cref="KeyspaceSummaries.StateOf"/>.</summary>
-    public static object? Describe(KeyspaceSummary keyspace) => KeyspaceSummaries.StateOf(keyspace) is not { } state ? null : new
+    public static object? Describe(KeyspaceSummary keyspace) => Describe(keyspace, null, null);
+
+    /// <param name="written">The revision of the last write to the writers' keyspace; null if it is not known.</param>
+    private static object? Describe(KeyspaceSummary keyspace, List<Served>? regions, long? written) =>
+        KeyspaceSummaries.StateOf(keyspace) is not { } state ? null : new
     {
         keyspace.Name,
+        Regions = regions,
+        Written = written,
         StagedAt = WallTime(keyspace, state.StagedAt),
         state.ServedRings,
         IsHeld = state.Reason is not null,
@@ -93,7 +132,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
             IsWorse = one.Verdict > OperationVerdict.Usual || one.Doubt is not null,
         }),
         BakeSeconds = state.Plan.Bake.TotalSeconds,
-        NeedsApproval = state.Waiting == RolloutPlan.Approval,
+        NeedsApproval = state.AwaitsApproval,
         ApprovedRing = state.Plan.ApprovedRing ?? 0,
         IsFrozen = state.Plan.IsFrozen == true,
         state.Plan.ToleratePercent,
@@ -107,6 +146,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
             Since = i < state.Ring ? WallTime(keyspace, state.Steps[i].Began) : (long?)null,
         }),
         state.Ring,
+        state.Change,
         Step = state.Ring > 0 ? RolloutChanges.NameOf(state.Steps[^1]) : null,
         Orders = keyspace.MaySteer ? RolloutChanges.OrdersFor(state) : [],
 
@@ -130,14 +170,25 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
                 RolloutClient.HashOf(one.After)
                     == RolloutClient.HashOf(await first.GetAsync(one.Key, PageQuery.SmallValues, stop).ConfigureAwait(false))))
             .Take(MaxDifferences + 1).ToListAsync(context.RequestAborted).ConfigureAwait(false);
-        var writes = await pending.FindWritesAsync(found.Select(one => Key.From(one.Key.Span))).ConfigureAwait(false);
+        var authors = await pending.FindAuthorsAsync([.. found.Select(one => Key.From(one.Key.Span))]).ConfigureAwait(false);
         var source = KeyspaceSummaries.StateOf(staged)!.Source;
-        var named = found.Take(MaxDifferences).Select(one => writes.Find(Key.From(one.Key.Span)) is { } write
-            ? one with { By = write.Principal, At = write.CommittedAt, IsLater = write.Revision.Value > source }
-            : one);
+        var named = found.Take(MaxDifferences).Select(one => authors.Last.Find(Key.From(one.Key.Span)) is { } write
+            ? one with
+            {
+                By = write.Principal, At = write.CommittedAt, IsLater = write.Revision.Value > source,
+                EarlierBy = authors.EarlierBy(Key.From(one.Key.Span)),
+            }
+            : one).ToList();
+        var intact = named.Where(one => !one.IsLater).Select(one => Key.From(one.Key.Span)).ToHashSet();
+        var replaced = await pending.ReadReplacedAsync(intact, MaxReplaced).ConfigureAwait(false);
         return new
         {
             Differences = named, HasMore = found.Count > MaxDifferences, AbortedBy = await pending.FindAborterAsync().ConfigureAwait(false),
+            Replaced = replaced.Select(one => new Difference(
+                one.Change.Key.Memory, SideOf(one.Change.Before), SideOf(one.Change.After), ChangeWords.Of(one.Change, now, zone), HasStarted: false)
+            {
+                By = one.Write.Principal, At = one.Write.CommittedAt,
+            }),
         };
     }
 

@@ -19,7 +19,8 @@ internal sealed class ReadersGrain(NodeContext node) : Grain, IReadersGrain, IIn
             if (KeyspaceName.TryParse(text, out var name) && view.FindKeyspace(name) is { } found
                 && view.FindKeyspace(found.Id) is { } state)
             {
-                changes.Add(new(name, LatestOf(view, state)));
+                var latest = LatestOf(view, state);
+                changes.Add(new(name, latest) { Age = AgeOf(view, latest) });
             }
         }
 
@@ -40,6 +41,14 @@ internal sealed class ReadersGrain(NodeContext node) : Grain, IReadersGrain, IIn
 
         // If its last change is truncated, a reader is known to have it only from the end of the truncated part on.
         return view.FindCut(keyspace.Id) is null ? keyspace.CreatedAt : new(view.Progress.Oldest.Value - 1);
+    }
+
+    private TimeSpan? AgeOf(View view, Revision revision)
+    {
+        using var log = view.OpenLog();
+        return log.Seek(revision) && log.Revision == revision
+            ? TimeSpan.FromMilliseconds(Math.Max(0, node.Clock.Now.Value - RecordView.Parse(log.Record).Header.LogTime.Value))
+            : null;
     }
 
     Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) => NodeForwarding.InvokeAsync(context, node.Node);

@@ -161,6 +161,7 @@ internal sealed class HubRole : INodeRole
             FeatureLevel = Node.Store.Progress.FeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
             Undecided = [.. Undecided().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.OpenDoubt?.Text}")],
+            Unapproved = [.. FindStaged(state => state.AwaitsApproval).Take(MaxHolds).Select(staged => staged.Name)],
         };
     }
 

@@ -14,13 +14,10 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
     public const int MaxReaders = 10_000;
 
     /// <summary>
-    /// After the last report of a ring's reader. Also after a shutdown: another node may have an earlier report, which alone would look
-    /// like a silent reader.
+    /// After the last report of a reader. The gate and a receipt must still find a silent one after an hour. Also after a shutdown:
+    /// another node may have an earlier report, which alone would look like a silent reader.
     /// </summary>
-    public static readonly TimeSpan RingRetention = TimeSpan.FromMinutes(65);
-
-    /// <summary>After the last report of any other reader.</summary>
-    public static readonly TimeSpan Retention = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan Retention = TimeSpan.FromMinutes(65);
 
     /// <summary>The least time between two scans of the whole table.</summary>
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
@@ -191,7 +188,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         if (IsOlder(_sweptAt, SweepPeriod))
         {
             _sweptAt = time.GetTimestamp();
-            Evict(_ofRings, _ofRings.Where(pair => IsOlder(pair.Value.At, RingRetention)), int.MaxValue);
+            Evict(_ofRings, _ofRings.Where(pair => IsOlder(pair.Value.At, Retention)), int.MaxValue);
             Evict(_others, _others.Where(pair => IsOlder(pair.Value.At, Retention)), int.MaxValue);
         }
     }

@@ -128,7 +128,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
             admission.Status, node.Answer(node.Store.Progress),
             admission.Status == ReadStatus.NotYet && node.PauseProblem is { } paused ? $"{paused}, and the hub did not answer in its place"
                 : admission.Status != ReadStatus.Unavailable ? null
-                : requirement.Consistency == ReadConsistency.Linearizable ? "A linearizable read needs the hub, which has no leader or is unreachable."
+                : requirement.Consistency == ReadConsistency.Linearizable ? "This needs the hub, which has no leader or is unreachable."
                 : "This hub node does not have the session's last revision yet, and the hub may have no leader.");
     }
 

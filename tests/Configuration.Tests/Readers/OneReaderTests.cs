@@ -157,7 +157,7 @@ public sealed class OneReaderTests(SharedCluster shared) : IClassFixture<SharedC
         var early = await shared.Cluster.QsAsync("hub", "readers ahead --wait 0.5".Split(' '));
         gate.Set();
 
-        Assert.Contains("0 of 1 reporting", early.Errors);
+        Assert.Contains("0 of 1 instances", early.Errors);
         await QsAsync("readers ahead --wait 60");
     }
 

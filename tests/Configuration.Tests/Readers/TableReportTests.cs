@@ -22,7 +22,7 @@ public sealed class TableReportTests(SecuredNode node) : IClassFixture<SecuredNo
         await node.QsAsync("readers", name, "--wait", "60");
 
         await node.PutAsync(name, ("bans/a", "2"));
-        Assert.Contains("0 of 1 reporting", (await node.RunQsAsync("readers", name, "--wait", "0.5")).Errors);
+        Assert.Contains("0 of 1 instances", (await node.RunQsAsync("readers", name, "--wait", "0.5")).Errors);
         gate.Set();
         await node.PutAsync(name, ("other", "3"));
         await node.QsAsync("readers", name, "--wait", "60");

@@ -34,7 +34,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         await Task.WhenAll(page.SeeAsync("<u>too cheap</u>"), page.SeeAsync("0 of 1 healthy"), page.SeeAsync("<b>free</b>"));
         await OrderAsync("Abort", "Take the change back");
         await page.SeeAsync("Aborted by operator");
-        await OrderAsync("Resume and send it out again", "Send the change out again");
+        await OrderAsync("Resume and send it out again", "Send these keys");
         await page.MissAsync("Aborted by");
         await page.ClickAsync("All readers");
         await Task.WhenAll(page.SeeAsync("Healthy\n0 of 1"), page.SeeAsync("<i>shop-1</i>"));
@@ -126,7 +126,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
 
         // The instance has the kill switch, but not the change that follows it.
         await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.", () => QsAsync("flag off steered other --now"));
-        await page.SeeAsync("1 of 1 reporting instances of 'steered' have the change.");
+        await page.SeeAsync("1 of 1 instances of 'steered' have the change.");
         await page.EndAsync();
         await QsAsync("rollout discard steered");
 
@@ -168,11 +168,15 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
             HttpMethod.Put, "/v1/quicksilver.rollouts/routes/order", """{"kind":"Discard"}""", Site.Change, ("If-None-Match", "*"));
         Assert.Equal(HttpStatusCode.Forbidden, row.StatusCode);
 
+        // An approval does not skip a bake, and a resume needs the list of keys.
+        Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "approve"));
+        Assert.Equal(HttpStatusCode.BadRequest, await OrderAsync(site, "resume"));
+
         // The second one is late, and must not skip the bake of ring 2.
-        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "next"));
-        Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "next"));
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "skip"));
+        Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "skip"));
         step = (await WaitForBakeAsync(site, "routes", ring: 2)).GetProperty("step").GetString();
-        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "next"));
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "skip"));
         Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "abort"));
         Assert.Equal("idle", (await viewer.GetAsync("/api/rollouts/routes")).GetProperty("phase").GetString());
 
@@ -180,7 +184,11 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
             .Select(line => JsonElement.Parse(line))
             .Select(line => $"{line.GetProperty("what")} {line.GetProperty("outcome")}");
         Assert.Equal(
-            ["rollout next Committed", "rollout next NotCommitted", "rollout next Committed", "rollout abort NotCommitted"], logged);
+            [
+                "rollout approve NotCommitted", "rollout skip Committed", "rollout skip NotCommitted", "rollout skip Committed",
+                "rollout abort NotCommitted",
+            ],
+            logged);
 
         async Task<HttpStatusCode> OrderAsync(Site by, string what, string confirm = "routes")
         {

@@ -110,7 +110,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await QsAsync("replication", "pause", "--region", "eu", "--for", "5m");
         var aborted = await Cluster.QsAsync("hub", "rollout", "abort", "shop");
         await QsAsync("replication", "resume", "--region", "eu");
-        Assert.Matches(@"older values of 'shop': eu\S* \(paused", aborted.Errors);
+        Assert.Contains("region eu (paused) still serves a change of 'shop' that was taken back", aborted.Errors, StringComparison.Ordinal);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("no no no no", await CopiesAsync("shop", "open"));
         Assert.Contains("held, because it was aborted", await QsAsync("rollout", "status", "shop"), StringComparison.Ordinal);

@@ -33,11 +33,14 @@ internal sealed record ServingNode(NodeStatus Status, Revision Revision);
 
 /// <summary>Which instance runs which revision of a keyspace or of its rings, as all nodes that can be reached know it.</summary>
 /// <param name="Instances">By region and name.</param>
-/// <param name="NotAsked">Nodes and regions whose readers may be missing, or may wrongly seem silent.</param>
+/// <param name="NotAsked">Nodes and regions whose readers may be missing, or may wrongly seem silent. Each is named once.</param>
 internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IReadOnlyList<Unreachable> NotAsked)
 {
-    /// <summary>The revision of the latest change of the keyspace, and of each of its rings.</summary>
-    public IReadOnlyDictionary<KeyspaceName, Revision> Latest { get; init; } = new Dictionary<KeyspaceName, Revision>();
+    /// <summary>The latest change of the keyspace, and of each of its rings.</summary>
+    public IReadOnlyDictionary<KeyspaceName, LatestChange> Latest { get; init; } = new Dictionary<KeyspaceName, LatestChange>();
+
+    /// <summary>False if the leader of the hub has not answered, so that there may be later changes than <see cref="Latest"/>.</summary>
+    public bool HasLeader { get; init; }
 
     public IReadOnlyList<ServingNode> Nodes { get; init; } = [];
 
@@ -54,11 +57,11 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
         var asked = await Task.WhenAll(walk.Nodes.Select(node => AskAsync(walk, node, name, cancellation))).ConfigureAwait(false);
         var answers = asked.Where(one => one.Answer is not null).ToLookup(one => one.Node.Region, one => one.Answer!);
         var latest = answers.SelectMany(region => region).SelectMany(answer => answer.Changes)
-            .GroupBy(change => change.Keyspace).ToDictionary(group => group.Key, group => group.Max(change => change.Revision.Value));
+            .GroupBy(change => change.Keyspace)
+            .ToDictionary(group => group.Key, group => group.MaxBy(change => (change.Revision.Value, change.Age))!);
         Unreachable[] notAsked =
         [
-            .. walk.Unreachable,
-            .. walk.ToInspection().Silent.Select(problem => new Unreachable($"region {problem.Region}", problem.Text)),
+            .. ListUnseen(walk),
             .. asked.Where(one => one.Answer is null).Select(one => new Unreachable(one.Node.Node.Value, one.Why)),
         ];
         if (latest.Count == 0 && notAsked.Length == 0)
@@ -71,7 +74,7 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             from reader in Reader.Merge(region.SelectMany(answer => answer.Readers))
             where reader.Health != ReaderHealth.ShutDown
             let last = reader.Last
-            let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
+            let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision >= change.Revision
             select new ReaderInstance(
                 region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
                 reader.Health, reader.Problem, last.Age, reader.Application)
@@ -82,7 +85,8 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],
             notAsked)
         {
-            Latest = latest.ToDictionary(pair => pair.Key, pair => new Revision(pair.Value)),
+            Latest = latest,
+            HasLeader = asked.Any(one => one is { Node.RaftRole: RaftRole.Leader, Answer: not null }),
             Nodes =
             [
                 .. from one in asked
@@ -91,6 +95,17 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
                    select new ServingNode(one.Node, new(Math.Max(changed, one.Node.Position.Revision.Value))),
             ],
         };
+    }
+
+    /// <summary>The walk can name one node three times: by its name, by its gateway, and as a silent region.</summary>
+    private static IEnumerable<Unreachable> ListUnseen(ClusterWalk walk)
+    {
+        var inspection = walk.ToInspection();
+        var named = walk.Roster.Where(entry => inspection.Unseen.Contains(entry.Node.Value)).Select(entry => entry.Region).ToHashSet();
+        return inspection.Unreachable.Where(one => inspection.Unseen.Contains(one.Address)).DistinctBy(one => one.Address).Concat(
+            from problem in inspection.Silent
+            where problem.Region is not { } region || !named.Contains(region)
+            select new Unreachable($"region {problem.Region}", problem.Text));
     }
 
     private static async Task<(NodeStatus Node, ReadersAnswer? Answer, string Why)> AskAsync(

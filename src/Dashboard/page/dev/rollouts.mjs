@@ -4,7 +4,8 @@ const name = 'flags';
 const rollout = {
     name, phase: 'baking', text: 'ring 1 of 2 has the change, and bakes', isWaiting: false, bakeSeconds: 600, toleratePercent: 5,
     isFrozen: false, needsApproval: false, approvedRing: 0, doubts: [], needsDecision: false, isStrict: true, hasCollapsed: false,
-    isTimed: false, ring: 1, step: '1/1', orders: ['abort', 'next'], version: '1', operations: [], reason: null, cause: null,
+    isTimed: false, ring: 1, step: '1/1', orders: ['abort', 'skip'], version: '1', operations: [], reason: null, cause: null,
+    change: 1, written: 1, regions: [],
     rings: [
         { regions: 'canary', keyspace: `${name}.ring1`, state: 'baking', since: Date.now() - 240_000, bakeSeconds: 600 },
         { regions: '*', keyspace: `${name}.ring2`, state: 'stable', since: null, bakeSeconds: 600 },
@@ -29,11 +30,12 @@ const side = text => ({ length: text.length, value: btoa(text) });
 const words = { verb: 'changed', parts: [{ name: '', before: 'https://pay.example', after: 'pay2.example' }], more: 0 };
 const change = {
     key: btoa('Pay/Url'), kind: 'changed', before: side('https://pay.example'), after: side('pay2.example'), words, hasStarted: true,
-    by: 'developers/ada', at: new Date().toISOString(),
+    by: 'developers/ada', earlierBy: null, at: new Date().toISOString(),
 };
 
 /** The answer to all routes below /api/rollouts. */
-export const rollouts = () => ({ rollouts: [rollout, held], differences: [change], keys: [change], listed: '' });
+export const rollouts = keyspace =>
+    ({ ...keyspace === held.name ? held : rollout, rollouts: [rollout, held], differences: [change], replaced: [], keys: [change], listed: '' });
 
 /** Each revision is a row of its own. */
 export const auditRows = (part, mayUndo) =>

@@ -122,7 +122,7 @@ async function api(request, response, url, path, body) {
         case 'regions': return json(response, path[3] === undefined ? cluster.nodesOf(path[2]) : trend());
         case 'everywhere': return everywhere(response, path);
         case 'compare': return compare(response);
-        case 'rollouts': return json(response, rollouts());
+        case 'rollouts': return json(response, rollouts(path[2]));
         case 'readers': return json(response, readers(path[2]));
         case 'orders': return refuse(response, 409, 'Refused', 'Only the real dashboard steers rollouts.');
         case 'hub': return refuse(response, 409, 'Refused', 'hub-1 is healthy. Nothing was changed.');

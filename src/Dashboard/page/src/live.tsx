@@ -2,7 +2,7 @@
 import { useRef } from 'preact/hooks';
 import { query } from './api';
 import { base64Of, type KeyId } from './bytes';
-import { readRings, type Served, type View } from './flags/routes';
+import { readRings, type Served, shortName, type View } from './flags/routes';
 import { many } from './format';
 import { verdict } from './keys/survey';
 import type { Delay, Keyspace, OpenKeyspace } from './keyspace';
@@ -12,7 +12,7 @@ import { Shown } from './shown';
 
 const maxNamed = 3;
 
-export function regionsOf(delayed: Delay[], withStates = false): string {
+export function regionsOf(delayed: Pick<Delay, 'name' | 'state'>[], withStates = false): string {
     return delayed.length > maxNamed || delayed.some(one => one.name === null)
         ? many(delayed.length, 'region')
         : delayed.map(one => withStates ? `${one.name} (${one.state})` : one.name).join(', ');
@@ -27,7 +27,7 @@ export function lackOf({ source, reach }: OpenKeyspace, ring: number, revision: 
     const asked = verdict.value;
     if (asked?.isComplete && asked.keyspace === source && asked.revision >= revision) {
         if (asked.behind.length > 0) {
-            return `not yet in ${regionsOf(asked.behind.map(name => ({ name, state: null, revision: 0 })))}`;
+            return `not yet in ${regionsOf(asked.behind.map(name => ({ name, state: null })))}`;
         }
 
         return asked.isConfirmed ? null : 'not confirmed yet';
@@ -115,16 +115,27 @@ function stateOf(view: View | null): [string, string] {
         : [view.percent !== null && view.percent > 0 && view.percent < 100 ? `On, ${view.percent} %` : 'On for some', 'on'];
 }
 
+const segmentsOf = (names: string[]) => `${names.length === 1 ? 'segment' : 'segments'} ${names.map(shortName).join(', ')}`;
+
+/** Says that the rules of segments are shown as they are saved, and that readers have others. */
+export function SegmentCaveat({ standings }: { standings: Standing[] }) {
+    const names = [...new Set(standings.flatMap(one => one.oldSegments))];
+    const where = standings.every(one => one.oldSegments.length > 0) ? 'not live yet' : 'not live everywhere yet';
+    return names.length === 0 ? null : <p class="late"><Shown of={`The saved rules of the ${segmentsOf(names)} are ${where}.`} /></p>;
+}
+
 /** @param saved Null for a flag that is deleted. */
 export function RingState({ of, saved }: { of: Standing; saved: View | null }) {
     const [word, kind] = stateOf(of.view);
     const [coming] = stateOf(saved);
+    const details = of.oldSegments.length === 0 ? 'other details' : `the saved ${segmentsOf(of.oldSegments)}`;
     return (
         <>
             <span class={`pill ${of.lack === null ? kind : 'pending'}`}
                 title={of.view?.problem ?? of.view?.sentences.join(' ')}>{word}</span>
             {of.lack !== null && <small class="late">{of.lack}</small>}
-            {of.due !== null && <small>→ {saved === null ? 'Deleted' : coming === word ? `Still ${word}, with other details` : coming} {of.due}</small>}
+            {of.due !== null
+                && <small>→ <Shown of={saved === null ? 'Deleted' : coming === word ? `Still ${word}, with ${details}` : coming} /> {of.due}</small>}
         </>
     );
 }

@@ -5,7 +5,11 @@ import { duration } from './format';
 import { may } from './keyspace';
 import { useLoaded } from './load';
 
-export type Order = 'abort' | 'resume' | 'next';
+/** For a rollout that runs. */
+export type StepOrder = 'abort' | 'approve' | 'skip' | 'accept-doubts' | 'accept-collapse';
+
+/** For a hold. */
+export type HoldOrder = 'discard' | 'resume' | 'accept-collapse';
 
 export interface Ring {
     regions: string;
@@ -53,8 +57,24 @@ export interface HoldCause {
     readers: { application: string; failed: number; all: number; problem: string; region: string | null } | null;
 }
 
+export interface ServedRegion {
+    /** Null for a user who may not see the cluster, as is the state. */
+    region: string | null;
+    state: string | null;
+
+    /** From 1; 0 for the stable copy. */
+    ring: number;
+    serves: 'current' | 'old' | 'takenBack' | 'unknown';
+}
+
 export interface Rollout {
     name: string;
+
+    /** Null if they are not known. The summary of a keyspace has neither this nor `written`. */
+    regions: ServedRegion[] | null;
+
+    /** The revision of the last write of writers. */
+    written: number | null;
     phase: string;
 
     /** The state in one line, with what the bake waits for or why the keyspace is held. */
@@ -92,7 +112,10 @@ export interface Rollout {
     /** The last ring that has the change, from 1; 0 for none. */
     ring: number;
     step: string | null;
-    orders: (Order | 'discard')[];
+
+    /** The number by which commands name the change; null if no ring has had one. */
+    change: number | null;
+    orders: (StepOrder | HoldOrder)[];
     version: string;
 }
 
@@ -113,10 +136,16 @@ export interface PendingKey {
 
     /** Whether it was written after the latest rollout started. */
     isLater: boolean;
+
+    /** Who wrote it for the latest rollout, if that is not its last writer. */
+    earlierBy: string | null;
 }
 
 export interface Differences {
     differences: PendingKey[];
+
+    /** The first keys of a held change that were written again or pushed since, as the rings had them. */
+    replaced: PendingKey[];
     abortedBy: string | null;
     hasMore: boolean;
 }

@@ -2,12 +2,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { me, post, Problem } from '../api';
 import { bytesOf, type KeyId, toText } from '../bytes';
-import { isGuarded } from '../data';
+import { isGuarded, isUncertain } from '../data';
 import { shellWord } from '../format';
 import { GitNotice, type Metadata } from '../keys/git';
 import { mayEdit, type OpenKeyspace } from '../keyspace';
 import { regionsOf, type Standing } from '../live';
-import { Command, Confirm } from '../parts';
+import { asProblem, Command, Confirm } from '../parts';
 import { plainKey } from '../shown';
 import { Receipt } from './receipt';
 
@@ -39,12 +39,15 @@ export function KillButton({ keyspace, id, metadata, standings, done }: KillProp
         try {
             done(await (await post(`api/now/${keyspace.name}/off`, { name, overridesGuard: step === 'guarded' })).json() as Killed);
         } catch (error) {
-            if (error instanceof Problem && isGuarded(error)) {
+            const problem = asProblem(error);
+            if (isGuarded(problem)) {
                 setStep('guarded');
-                throw new Problem(error.status, error.title, error.message);
             }
 
-            throw error;
+            // Another error of a server, such as a proxy's, may have come after the push.
+            const outcome = isUncertain(problem) || (problem.status >= 500 && problem.outcome === null && problem.title !== 'Unavailable')
+                ? 'It is not known whether the flag was switched off. Trying again does no harm.' : 'Nothing was switched off.';
+            throw new Problem(problem.status, problem.title, `${outcome} ${problem.message}`);
         }
     };
     return (
@@ -88,7 +91,7 @@ function AskForRight({ keyspace, flag }: { keyspace: string; flag: string }) {
     );
 }
 
-/** It goes by what the rings have and the regions report, not by the answer to the click. */
+/** It goes by what the rings have and the regions report, not by the answer to the click. Only the receipt can be green. */
 export function KilledNotice({ keyspace, id, of, standings }: { keyspace: string; id: KeyId; of: Killed; standings: Standing[] }) {
     const lacks = [...new Set(standings.map(one => one.lack).filter(lack => lack !== null))];
     const isDone = standings.length > 0 && standings.every(isOff);
@@ -102,7 +105,7 @@ export function KilledNotice({ keyspace, id, of, standings }: { keyspace: string
     }, [isDone]);
     return !isDone ? null : (
         <>
-            <p class={`notice ${lacks.length > 0 ? 'attention' : 'ok'}`} role="status" tabIndex={-1} ref={notice}>
+            <p class={`notice ${lacks.length > 0 ? 'attention' : 'staged'}`} role="status" tabIndex={-1} ref={notice}>
                 {lacks.length > 0 ? `Switched off in all rings, but ${lacks.join(', and ')}.` : 'Switched off in all rings.'} {of.note}
             </p>
             <Receipt keyspace={keyspace} id={id} />

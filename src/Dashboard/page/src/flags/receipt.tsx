@@ -2,7 +2,7 @@
 import { useRef } from 'preact/hooks';
 import { get } from '../api';
 import { bytesOf, type KeyId, toText } from '../bytes';
-import { many } from '../format';
+import { moment } from '../format';
 import { useLoaded } from '../load';
 import { Shown } from '../shown';
 
@@ -10,34 +10,36 @@ interface Answer {
     isComplete: boolean;
     summary: string;
     details: string[];
-    notAskedCount: number;
 
-    /** The revisions that the answer waits for, or null if they are not known yet. */
+    /** The changes that the answer waits for, or null if they are not known yet. */
     goals: string | null;
 }
 
-/** Each question goes to all nodes, so it is asked only until all instances have the change, and for about a minute at most. */
-const maxQuestions = 30;
+/** Nodes forget a silent instance after an hour, so a later answer could be complete without it. */
+const maxMinutes = 55;
 
+/** Each question goes to all nodes, so it is asked until the receipt is complete, and less often after the first minute. */
 export function Receipt({ keyspace, id }: { keyspace: string; id: KeyId }) {
-    const asked = useRef<{ count: number; last: Answer | null; goals: string }>({ count: 0, last: null, goals: '' }).current;
+    const asked = useRef({ since: Date.now(), last: null as Answer | null, at: 0 }).current;
+    const minutes = () => (Date.now() - asked.since) / 60_000;
     const address = `api/receipt/${keyspace}?key=${encodeURIComponent(toText(bytesOf(id)) ?? '')}`;
     const ask = async (stop: AbortSignal) => {
-        if (!asked.last?.isComplete && ++asked.count <= maxQuestions) {
-            asked.last = await get<Answer>(`${address}&goals=${encodeURIComponent(asked.goals)}`, stop);
-            asked.goals = asked.last.goals ?? asked.goals;
+        if (!asked.last?.isComplete && minutes() < maxMinutes) {
+            asked.last = await get<Answer>(`${address}&goals=${encodeURIComponent(asked.last?.goals ?? '')}`, stop);
+            asked.at = Date.now();
         }
 
         return asked.last;
     };
-    const { value, problem } = useLoaded(ask, [address], 2);
+    const { value, problem } = useLoaded(ask, [address], minutes() < 1 ? 2 : 5);
+    const stale = problem?.message ?? (!value?.isComplete && minutes() >= maxMinutes ? 'It is not checked any more.' : null);
     return (
-        <div class={`notice ${value?.isComplete ? 'ok' : value === null && problem === null ? 'staged' : 'attention'}`} role="status">
+        <div class={`notice receipt ${value?.isComplete ? 'ok' : value === null && stale === null ? 'staged' : 'attention'}`} role="status">
             <div>
                 <p>
-                    <Shown of={value?.summary ?? (problem === null
-                        ? 'Asking which instances have the change …' : `It is not known which instances have the change. ${problem.message}`)} />
-                    {value !== null && value.notAskedCount > 0 && ` ${many(value.notAskedCount, 'node')} could not be asked.`}
+                    <Shown of={value?.summary
+                        ?? (stale === null ? 'Asking which instances have the change …' : 'It is not known which instances have the change.')} />
+                    {stale !== null && <> {value !== null && `That was at ${moment(asked.at)}. `}<Shown of={stale} /></>}
                 </p>
                 {value?.details.map(line => <p key={line}><Shown of={line} /></p>)}
             </div>

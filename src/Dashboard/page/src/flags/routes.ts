@@ -56,9 +56,12 @@ export interface Result {
 export interface Served {
     revision: number;
 
-    /** Whether it is the saved version. */
+    /** Whether it and its segments are the saved versions. */
     isLatest: boolean;
     view: View | null;
+
+    /** Its segments that the copy does not have as they are saved. */
+    oldSegments: string[];
 }
 
 export interface Listed {

@@ -15,7 +15,7 @@ import { Notices } from '../frame';
 import { Definition } from '../keys/definition';
 import { GitNotice } from '../keys/git';
 import { may, mayEdit, type OpenKeyspace } from '../keyspace';
-import { caveatOf, RingState, useStandings } from '../live';
+import { caveatOf, RingState, SegmentCaveat, useStandings } from '../live';
 import { hasSettled, useLoaded } from '../load';
 import { Fact, Failure } from '../parts';
 import { lastFlags } from '../returning';
@@ -47,10 +47,6 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
         setKilled(result);
         draft.forget();
         again();
-    };
-    const restore = (value: Uint8Array) => {
-        draft.replace(toBase64(value));
-        scrollTo({ top: 0 });
     };
 
     // They appear together, and not after the form: one that came later would move the others from under the pointer.
@@ -89,6 +85,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                                 : <p>This {isSegment ? 'segment' : 'flag'} does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
                             : <Words of={preview.saved} caveat={caveatOf(keyspace, standings, preview.saved, revision)} />}
                         {preview.savedSegments.map(text => <p key={text} class="soft"><Shown of={text} /></p>)}
+                        <SegmentCaveat standings={standings} />
                         {keyspace.seesRings && (
                             <dl class="rings">
                                 {standings.map(one => (
@@ -135,7 +132,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                         {!keyspace.isStaged && may('SeeCluster')
                             && <Everywhere keyspace={source} id={id} revision={revision} saved={draft.written?.revision ?? 0} />}
                     </aside>
-                    <History keyspace={source} id={id} revision={revision} restore={mayWrite ? restore : null}
+                    <History keyspace={source} id={id} revision={revision} restore={mayWrite ? draft.putBack : null}
                         describe={value => <Version keyspace={source} name={plainKey(id)} value={toBase64(value)} />} />
                 </div>
             )}

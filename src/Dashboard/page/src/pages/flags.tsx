@@ -203,9 +203,8 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                     <td colSpan={copies.length + (user === null ? 5 : 6)}>
                         <Failure problem={draft.problem} />
                         {draft.isOpen && <GitNotice metadata={flag.mark} />}
-                        {hasReview(draft)
-                            ? <Review keyspace={keyspace} id={id} draft={draft} />
-                            : killed !== null && <KilledNotice keyspace={keyspace.name} id={id} of={killed} standings={standings} />}
+                        {hasReview(draft) && <Review keyspace={keyspace} id={id} draft={draft} />}
+                        {killed !== null && <KilledNotice keyspace={keyspace.name} id={id} of={killed} standings={standings} />}
                     </td>
                 </tr>
             )}

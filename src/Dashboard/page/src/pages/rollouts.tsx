@@ -1,18 +1,20 @@
 // The staged keyspaces, and for one of them its rings, its readers that fail, its change, and the orders.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { get, me, post } from '../api';
+import { get, me } from '../api';
 import { count, many } from '../format';
 import { Heading } from '../frame';
 import { may, type OpenKeyspace } from '../keyspace';
 import { hasSettled, type Loaded, useLoaded } from '../load';
 import { Badge } from '../look';
-import { Command, Confirm, Failure, NameCell } from '../parts';
-import { type Order, type Readers, type Rollout, sentenceOf, useReaders } from '../rollouts';
-import { DiscardDialog } from '../rollouts/discard';
+import { Command, Failure, NameCell, Old } from '../parts';
+import { type HoldOrder, type Readers, type Rollout, sentenceOf, type StepOrder, useReaders } from '../rollouts';
+import { StepDialog, stepOrders } from '../rollouts/decide';
 import { CauseLine, Held } from '../rollouts/held';
+import { commandOf, holdOrders, ListedDialog } from '../rollouts/listed';
 import { PendingKeys, useDifferences } from '../rollouts/pending';
 import { Rings, Rules, SmallRings } from '../rollouts/rings';
 import '../rollouts/rollouts.css';
+import { exceptionsIn, exceptionsOf } from '../rollouts/served';
 import { to } from '../router';
 import { Shown } from '../shown';
 import { Instances, NotAsked, totalOf } from './readers';
@@ -22,6 +24,8 @@ const refreshSeconds = 2;
 const maxFailing = 20;
 
 const isStopped = (rollout: Rollout) => rollout.phase === 'held' || rollout.phase === 'aborting';
+
+const needsPerson = (of: Rollout) => isStopped(of) || of.needsApproval || of.needsDecision;
 
 function State({ of }: { of: Rollout }) {
     if (isStopped(of)) {
@@ -33,52 +37,20 @@ function State({ of }: { of: Rollout }) {
     }
 
     if (of.isWaiting || of.isFrozen) {
-        return <Badge tone="attention">{of.isFrozen ? 'Frozen' : 'Waiting'}</Badge>;
+        return <Badge tone="attention">{of.isFrozen ? 'Frozen' : of.needsApproval ? 'Needs an approval' : 'Waiting'}</Badge>;
     }
 
-    return of.phase === 'idle' ? <Badge tone={of.doubts.length === 0 ? 'ok' : 'plain'}>Idle</Badge> : <Badge tone="active">Running</Badge>;
-}
-
-const orders: Record<Order, { button: string; action: string; title: (of: Rollout) => string; text: (of: Rollout) => string }> = {
-    abort: {
-        button: 'Abort', action: 'Take the change back', title: of => `Abort the rollout of ${of.name}`,
-        text: () => 'All rings get the stable copy again. The change stays saved, and no rollout starts until you discard it or resume.',
-    },
-    resume: {
-        button: 'Resume and send it out again', action: 'Send the change out again', title: of => `Resume ${of.name}`,
-        text: of => `This sends the held change out again: all pending keys of ${of.name} go to ring 1. `
-            + 'Resume only if the change was corrected, or was not at fault.',
-    },
-    next: {
-        button: 'Next', action: 'Skip the bake', title: of => `Let ring ${of.ring} of ${of.name} pass`,
-        text: of => `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now, `
-            + 'whatever its readers report.',
-    },
-};
-
-const approval: typeof orders.next = {
-    button: 'Approve', action: 'Approve the change', title: of => `Approve the change of ${of.name}`,
-    text: of => `Ring ${of.ring} has passed its bake. `
-        + `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now.`,
-};
-
-const decision: typeof orders.next = {
-    button: 'Let it pass', action: 'Accept the doubts', title: of => `Let the change of ${of.name} pass with its doubts`,
-    text: of => `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now. `
-        + 'The operations that the doubts name will not stop it again, unless their failures rise.',
-};
-
-function wordsOf(order: Order, of: Rollout) {
-    if (order === 'next' && of.needsDecision) {
-        return decision;
+    if (of.phase !== 'idle') {
+        return <Badge tone="active">Running</Badge>;
     }
 
-    return order === 'next' && of.needsApproval ? approval : orders[order];
+    return exceptionsOf(of).some(one => one.serves !== 'unknown') ? <Badge tone="attention">Not everywhere</Badge>
+        : <Badge tone={of.doubts.length === 0 && exceptionsIn(of).length === 0 ? 'ok' : 'plain'}>Idle</Badge>;
 }
 
 export function RolloutsPage() {
     const { value, problem } = useLoaded(stop => get<{ rollouts: Rollout[] }>('api/rollouts', stop), [], refreshSeconds);
-    const all = value?.rollouts.toSorted((one, other) => Number(isStopped(other)) - Number(isStopped(one)));
+    const all = value?.rollouts.toSorted((one, other) => Number(needsPerson(other)) - Number(needsPerson(one)));
     return (
         <main>
             <h1>Rollouts</h1>
@@ -89,7 +61,7 @@ export function RolloutsPage() {
                 <p class="none">
                     None of your keyspaces is staged.
                     {may('SeeCluster')
-                        && <> To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m --strict" /></>}
+                        && <> To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m" /></>}
                 </p>
             )}
             {all !== undefined && all.length > 0 && (
@@ -102,7 +74,10 @@ export function RolloutsPage() {
                                     <NameCell name={one.name} address={to.rollout(one.name)} />
                                     <td><State of={one} /></td>
                                     <td><SmallRings of={one} /></td>
-                                    <td>{one.phase === 'held' ? <CauseLine of={one} /> : <Shown of={sentenceOf(one)} />}</td>
+                                    <td>
+                                        {one.phase === 'held' ? <CauseLine of={one} /> : <Shown of={sentenceOf(one)} />}
+                                        {exceptionsIn(one).map(text => <div key={text} class="late">{text}</div>)}
+                                    </td>
                                 </tr>
                             ))}
                         </tbody>
@@ -118,9 +93,20 @@ export const RolloutPage = ({ keyspace }: { keyspace: OpenKeyspace }) => (
         <Heading of={keyspace} tab="Rollout" />
         {keyspace.rollout === null
             ? <p class="none">This keyspace has no rollout that you may see.</p>
-            : <Details keyspace={keyspace} rollout={keyspace.rollout} />}
+            : <Served keyspace={keyspace} />}
     </>
 );
+
+/** One answer has the state and the regions, so that a new state is never shown with what the regions served before it. */
+function Served({ keyspace }: { keyspace: OpenKeyspace }) {
+    const { value, at, problem, again } = useLoaded(stop => get<Rollout>(`api/rollouts/${keyspace.name}`, stop), [keyspace.name], refreshSeconds);
+    return (
+        <>
+            <Failure problem={problem}>{value !== null && <> <Old seconds={0} since={at} /></>}</Failure>
+            {value === null ? problem === null && <p class="none">Reading …</p> : <Details keyspace={{ ...keyspace, refresh: again }} rollout={value} />}
+        </>
+    );
+}
 
 function Details({ keyspace, rollout }: { keyspace: OpenKeyspace; rollout: Rollout }) {
     const { name, refresh: again } = keyspace;
@@ -128,18 +114,18 @@ function Details({ keyspace, rollout }: { keyspace: OpenKeyspace; rollout: Rollo
     const seesChange = keyspace.seesRings && keyspace.source.endsWith('.next');
     const change = useDifferences(rollout, seesChange);
     const isHeld = rollout.phase === 'held';
-    const offered = me.value?.mayWrite ? rollout.orders : [];
-    const mayDiscard = offered.includes('discard') && seesChange;
-    const [isDiscarding, setDiscarding] = useState(false);
+    const exceptions = exceptionsIn(rollout);
+    const offered = me.value?.mayWrite && (seesChange || !isHeld) ? rollout.orders : [];
+    const [listing, setListing] = useState<HoldOrder | null>(null);
     const [discarded, setDiscarded] = useState<number | null>(null);
 
     // The button that had the focus is gone after a discard.
     const status = useRef<HTMLParagraphElement>(null);
-    useEffect(() => discarded === null || isDiscarding ? undefined : status.current!.focus(), [discarded, isDiscarding]);
+    useEffect(() => discarded === null || listing !== null ? undefined : status.current!.focus(), [discarded, listing]);
     useEffect(() => rollout.phase === 'baking' ? setDiscarded(null) : undefined, [rollout.phase]);
 
     // With the state that the user saw: the rollout may advance while the dialog is open.
-    const [asked, setAsked] = useState<{ order: Order; of: Rollout } | null>(null);
+    const [asked, setAsked] = useState<{ order: StepOrder; of: Rollout } | null>(null);
     const missing = seesChange ? change.problem?.message ?? 'Comparing …' : 'You have no right to read it.';
     return (
         <>
@@ -148,15 +134,17 @@ function Details({ keyspace, rollout }: { keyspace: OpenKeyspace; rollout: Rollo
                     <p ref={status} class="result" role="status" tabIndex={-1}>
                         <State of={rollout} />{' '}
                         {discarded !== null && !isHeld && `Discarded ${many(discarded, 'key')}. `}
-                        {isHeld ? 'All rings have the stable copy.' : <Shown of={sentenceOf(rollout)} />}
+                        {!isHeld ? <Shown of={sentenceOf(rollout)} /> : exceptions.length === 0 && 'All rings have the stable copy.'}
+                        {exceptions.length > 0 && <> <span class="late">{exceptions.join(' ')}</span></>}
                     </p>
-                    {mayDiscard && <button type="button" class="main" onClick={() => setDiscarding(true)}>Discard the change</button>}
-                    {offered.filter(order => order !== 'discard').map(order => (
-                        <button key={order} type="button"
-                            onClick={() => setAsked({ order, of: rollout })}>{wordsOf(order, rollout).button}</button>
+                    {isHeld ? (offered as HoldOrder[]).map(order => (
+                        <button key={order} type="button" class={order === 'discard' ? 'main' : undefined}
+                            onClick={() => setListing(order)}>{holdOrders[order].button}</button>
+                    )) : (offered as StepOrder[]).map(order => (
+                        <button key={order} type="button" onClick={() => setAsked({ order, of: rollout })}>{stepOrders[order].button}</button>
                     ))}
                 </div>
-                <Advice of={rollout} mayDiscard={mayDiscard} />
+                <Advice of={rollout} hasButtons={offered.length > 0} />
                 {isHeld && <Held of={rollout} change={change.value} missing={missing} />}
             </section>
             <Doubts of={rollout} />
@@ -169,31 +157,26 @@ function Details({ keyspace, rollout }: { keyspace: OpenKeyspace; rollout: Rollo
                     {may('SeeCluster') && <Failing name={name} readers={readers} />}
                 </>
             )}
-            {isDiscarding && <DiscardDialog keyspace={keyspace} done={setDiscarded} close={() => setDiscarding(false)} />}
+            {listing !== null && (
+                <ListedDialog keyspace={keyspace} of={rollout} order={listing} done={keys => setDiscarded(listing === 'discard' ? keys : null)}
+                    close={() => setListing(null)} />
+            )}
             {asked && (
-                <Confirm title={wordsOf(asked.order, asked.of).title(asked.of)} word={name} action={wordsOf(asked.order, asked.of).action}
-                    close={() => setAsked(null)}
-                    act={() => post(`api/orders/${name}/${asked.order}`, { confirm: name, step: asked.of.step ?? '' }).finally(again)}>
-                    <p>{wordsOf(asked.order, asked.of).text(asked.of)}</p>
-                    <p>The same as <Command line={`qs rollout ${asked.order} ${name}`} /></p>
-                </Confirm>
+                <StepDialog order={asked.order} of={asked.of.step === rollout.step ? rollout : asked.of} readers={readers.value} done={again}
+                    change={asked.of.change !== rollout.change ? 'This change is no longer the present one.'
+                        : !seesChange || change.problem !== null ? missing : change.version === rollout.version ? change.value : null}
+                    close={() => setAsked(null)} />
             )}
         </>
     );
 }
 
-function Advice({ of, mayDiscard }: { of: Rollout; mayDiscard: boolean }) {
-    const maySteer = of.orders.includes('discard');
+function Advice({ of, hasButtons }: { of: Rollout; hasButtons: boolean }) {
+    const orders = of.phase === 'held' ? of.orders as HoldOrder[] : null;
     return (
         <>
-            {of.phase === 'held' && !maySteer && <p class="soft">Correct the change, or ask an operator to discard it.</p>}
-            {maySteer && !mayDiscard && <p>To drop all pending keys: <Command line={`qs rollout discard ${of.name}`} /></p>}
-            {maySteer && of.hasCollapsed && (
-                <p>
-                    If the change is meant to turn callers away, run this before you resume:{' '}
-                    <Command line={`qs rollout set ${of.name} --strict false`} />
-                </p>
-            )}
+            {orders?.length === 0 && <p class="soft">Correct the change, or ask an operator to discard it.</p>}
+            {!hasButtons && orders?.map(order => <p key={order}>{holdOrders[order].button}: <Command line={commandOf(order, of)} /></p>)}
             {of.isFrozen && (
                 <p>
                     This keyspace is frozen: only a kill switch reaches its readers.

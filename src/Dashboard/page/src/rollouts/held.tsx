@@ -44,11 +44,13 @@ function Rates({ of, hasCollapsed }: { of: Operation; hasCollapsed: boolean }) {
     );
 }
 
-function Change({ of }: { of: Differences }) {
+/** @param ring The last ring that had the change; 0 if none had it, or that is not known. */
+function Change({ of, ring }: { of: Differences; ring: number }) {
     // A key that was written during the hold has not caused it.
-    const earlier = of.differences.filter(one => !one.isLater);
-    const shown = (earlier.length > 0 ? earlier : of.differences).slice(0, maxKeys);
-    const more = of.differences.length - shown.length;
+    const stopped = [...of.differences.filter(one => !one.isLater), ...of.replaced];
+    const shown = (stopped.length > 0 ? stopped : of.differences).slice(0, maxKeys);
+    const more = of.differences.filter(one => !shown.some(({ key }) => key === one.key)).length;
+    const had = ring === 1 ? 'Ring 1 had this.' : `Rings 1 ${ring === 2 ? 'and' : 'to'} ${ring} had this.`;
     return (
         <>
             {shown.length === 0 && <p class="none">No key that you may read is pending.</p>}
@@ -56,7 +58,10 @@ function Change({ of }: { of: Differences }) {
                 <div key={one.key}>
                     <p><code class="subject"><ShownKey id={idOfBase64(one.key)} /></code> {one.words.verb} <Written of={one} /></p>
                     <Parts of={one.words} />
-                    {one.isLater && <small>No ring has had this yet.</small>}
+                    <small>
+                        {one.isLater ? 'No ring has had this yet.' : ring > 0 && had}
+                        {of.replaced.includes(one) && ' The key was changed again since.'}
+                    </small>
                 </div>
             ))}
             {more > 0 && <p class="soft">and {of.hasMore && 'over '}{count(more)} more pending</p>}
@@ -71,7 +76,7 @@ export function Held({ of, change, missing }: { of: Rollout; change: Differences
         <div class="hold">
             <section>
                 <h2>The change</h2>
-                {change === null ? <p class="none">{missing}</p> : <Change of={change} />}
+                {change === null ? <p class="none">{missing}</p> : <Change of={change} ring={of.cause?.ring ?? 0} />}
             </section>
             <section>
                 <h2>Why it is held</h2>

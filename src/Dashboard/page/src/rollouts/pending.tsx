@@ -1,11 +1,11 @@
 // The keys that are saved, and have not passed all rings.
-import { useMemo, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { get } from '../api';
 import { fromBase64, idOfBase64 } from '../bytes';
 import { Described, Parts } from '../changes';
 import { Difference } from '../diff';
 import { count, moment, size, zone } from '../format';
-import { type Loaded, useLoaded } from '../load';
+import { hasSettled, type Loaded, useLoaded } from '../load';
 import { Badge } from '../look';
 import { Command, Failure } from '../parts';
 import type { Differences, PendingKey, Rollout, Side } from '../rollouts';
@@ -14,17 +14,23 @@ import { ShownKey, ShownWriter } from '../shown';
 
 const maxOpen = 5;
 
-/** A comparison reads both keyspaces, so it is repeated only when the hub has copied something, or on request. */
-export function useDifferences({ name, version }: Rollout, isWanted: boolean): Loaded<Differences | null> {
+/**
+ * A comparison reads both keyspaces, so it is repeated only after a copy of the hub or a write, or on request.
+ * A write does not cancel one that runs, or steady writes would let none finish.
+ */
+export function useDifferences({ name, version, written }: Rollout, isWanted: boolean): Loaded<Differences | null> & { version: string } {
     const path = `api/rollouts/${name}/difference?zone=${encodeURIComponent(zone)}`;
-    const loaded = useLoaded(async stop => isWanted ? get<Differences>(path, stop) : null, [name, version, isWanted]);
-    const last = useRef(loaded);
-    const { value, at } = last.current = loaded.value === null ? last.current : loaded;
-    return { ...loaded, value, at };
+    const [compared, setCompared] = useState(written);
+    const loaded = useLoaded(async stop => isWanted ? get<Differences>(path, stop) : null, [name, version, isWanted, compared]);
+    useEffect(() => hasSettled(loaded) ? setCompared(written) : undefined, [written, hasSettled(loaded)]);
+    const last = useRef({ ...loaded, version });
+    last.current = loaded.value === null ? last.current : { ...loaded, version };
+    return { ...last.current, problem: loaded.problem };
 }
 
 export const Written = ({ of }: { of: PendingKey }) => (
     <>
+        {of.earlierBy !== null && <>by <b><ShownWriter of={of.earlierBy} /></b>, then </>}
         {of.by !== null && <>by <b><ShownWriter of={of.by} /></b> </>}
         {of.at !== null && <time class="soft" dateTime={of.at}>at {moment(of.at)}</time>}
     </>

@@ -4,6 +4,7 @@ import { may, type OpenKeyspace } from '../keyspace';
 import { regionsOf } from '../live';
 import { Badge, type Tone } from '../look';
 import { dueOf, type Readers, regionsOfRing, type Rollout, secondsUntil } from '../rollouts';
+import { exceptionsOf, sentencesOf } from './served';
 
 interface Stage {
     tone: Tone;
@@ -13,8 +14,19 @@ interface Stage {
     share: number;
 }
 
-/** @param ring From 1. */
+/**
+ * What the hub has done to a ring, unless its regions serve something else.
+ * @param ring From 1.
+ */
 function stageOf(of: Rollout, ring: number): Stage {
+    const stage = orderedStageOf(of, ring);
+    const kinds = exceptionsOf(of, ring).map(one => one.serves);
+    return kinds.includes('takenBack') ? { tone: 'failed', label: 'not taken back everywhere', share: 1 }
+        : kinds.includes('old') ? { ...stage, tone: 'attention', label: `${stage.label}, not everywhere` }
+        : (kinds.length > 0 || of.regions === null) && stage.tone === 'ok' ? { ...stage, tone: 'plain' } : stage;
+}
+
+function orderedStageOf(of: Rollout, ring: number): Stage {
     const { state: label, bakeSeconds } = of.rings[ring - 1]!;
     if (of.phase === 'held' && ring <= (of.cause?.ring ?? 0)) {
         return { tone: of.cause?.abortOrder ? 'attention' : 'failed', label: 'taken back', share: 1 };
@@ -86,6 +98,7 @@ export const Rings = ({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace
             {of.rings.map((ring, i) => {
                 const stage = stageOf(of, i + 1);
                 const delayed = reach?.find(one => one.ring === i + 1)?.delayed ?? [];
+                const exceptions = sentencesOf(exceptionsOf(of, i + 1));
                 return (
                     <li key={ring.keyspace} class={stage.tone}>
                         <Dial ring={i + 1} stage={stage} />
@@ -94,7 +107,8 @@ export const Rings = ({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace
                             <Badge tone={stage.tone}>{stage.label}</Badge>
                             <small>{timeOf(of, i + 1)}{of.approvedRing === i + 1 && ', then an approval'}</small>
                             {may('SeeCluster') && <small>{healthOf(readers, ring.keyspace)}</small>}
-                            {delayed.length > 0 && <span class="late">Delayed in {regionsOf(delayed)}</span>}
+                            {exceptions.map(text => <span key={text} class="late">{text}</span>)}
+                            {exceptions.length === 0 && delayed.length > 0 && <span class="late">Delayed in {regionsOf(delayed)}</span>}
                         </div>
                     </li>
                 );
