@@ -150,8 +150,8 @@ public sealed class QuicksilverClientOptions
     public bool ReportState { get; set; } = true;
 
     /// <summary>
-    /// Reports how many HTTP requests, gRPC calls and grain calls of the application fail, so that a rollout stops a change that makes
-    /// more of them fail. Default true. Nothing is counted unless the application reads a staged keyspace.
+    /// Reports how many HTTP requests, gRPC calls and grain calls of the application fail, and which kinds of exceptions it throws, so
+    /// that a rollout stops a change that causes them. Default true. Nothing is counted unless the application reads a staged keyspace.
     /// </summary>
     public bool ReportRequests { get; set; } = true;
 

@@ -44,8 +44,8 @@ public class QuicksilverSourceOptions
     public bool ReportState { get; set; } = true;
 
     /// <summary>
-    /// While the keyspace is staged, also report how many HTTP requests, gRPC calls and grain calls fail, so that a change which makes
-    /// more of them fail is stopped. Default true.
+    /// While the keyspace is staged, also report how many HTTP requests, gRPC calls and grain calls fail, and which kinds of exceptions
+    /// are thrown, so that a change which causes them is stopped. Default true.
     /// </summary>
     public bool ReportRequests { get; set; } = true;
 

@@ -23,6 +23,40 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
+    [Fact(Explicit = true)]
+    public async Task A_handled_exception_that_is_new_reaches_the_status_of_the_rollout()
+    {
+        await node.PutAsync("thrown", ("Banner", "tea"));
+        await node.QsAsync("rollout", "set", "thrown", "--ring", "hub");
+        await using var recorder = await ReportRecorder.StartAsync(node);
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quicksilver", recorder.Url)]);
+        builder.AddQuicksilverConfiguration("thrown", options =>
+            (options.StartTimeout, options.ReportPeriod) = (Eventually.Deadline, TimeSpan.FromMilliseconds(200)));
+        await using var app = builder.Build();
+        app.MapGet("/", (IConfiguration all) => all["Banner"] == "tea" ? Task.CompletedTask : Tearoom.Kitchen.HandleAsync(Tearoom.Kitchen.Throw));
+        await app.StartAsync(Stop);
+        await MoreReportsAsync(recorder);
+        await MoreReportsAsync(recorder);
+
+        await node.QsAsync("put", "thrown.next", "Banner", "coffee");
+
+        using var http = new HttpClient { BaseAddress = new(app.Urls.Single()) };
+        var status = "";
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                await http.GetStringAsync(new Uri("/", UriKind.Relative), Stop);
+                status = await node.QsAsync("rollout", "status", "thrown");
+                return status.Contains("to stop throwing InvalidOperationException in Tearoom.Kitchen.Throw", StringComparison.Ordinal);
+            },
+            "a ring that waits for the exception to stop", Stop, found: () => status);
+        await node.QsAsync("rollout", "abort", "thrown");
+        await app.StopAsync(Stop);
+    }
+
     [Theory]
     [InlineData("staged", true, true, "5 2")]
     [InlineData("plain", false, true, null)]

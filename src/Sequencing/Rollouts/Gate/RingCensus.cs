@@ -8,6 +8,12 @@ internal sealed class RingCensus(string name)
     /// <summary>A region that nobody looks at reports once a minute.</summary>
     private const long MaxAge = 180_000;
 
+    /// <summary>
+    /// A region that answers reports within seconds when a rollout is due. Its older report may lack the past of an application that has
+    /// just started, and no exception of that application would then be new.
+    /// </summary>
+    private const long FreshAge = 15_000;
+
     /// <summary>Of the baselines of one ring. The state must fit into one row, and is replicated to every node.</summary>
     private const int MaxBytes = 64 * 1024;
 
@@ -79,7 +85,8 @@ internal sealed class RingCensus(string name)
     /// </summary>
     public bool Knows(RolloutFacts facts, int ring) => facts.Evidence?.All(region =>
         facts.State.Plan!.RingOf(region.Region) != ring
-        || (_known.TryGetValue(region.Region, out var known) && facts.Now - known.AsOf <= MaxAge && HasSettled(facts, known, ring))) == true;
+        || (_known.TryGetValue(region.Region, out var known) && facts.Now - known.AsOf <= (ring == 1 && region.IsComplete ? FreshAge : MaxAge)
+            && HasSettled(facts, known, ring))) == true;
 
     /// <summary>The applications that read a changed key only in rings that the change has not reached.</summary>
     public List<string> Untested(RolloutFacts facts, Func<string[], bool> isChanged)

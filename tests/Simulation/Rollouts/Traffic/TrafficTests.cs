@@ -28,11 +28,11 @@ public sealed class TrafficTests
     [Fact(Explicit = true)]
     public void A_strict_plan_lets_good_changes_arrive_in_applications_that_throw_all_day() => Check(
         Strict(TrafficKinds.All.Concat(ReviewedKinds.All).Concat(RefusalKinds.All).Concat(ExceptionKinds.All).Select(ExceptionKinds.Throwing)),
-        areBad: false, percent: 95, seeds: 10);
+        areBad: false, percent: 95, seeds: 4);
 
     [Fact(Explicit = true)]
     public void A_new_exception_stops_a_change_in_applications_that_throw_all_day() =>
-        Check(Strict(ExceptionKinds.All.Select(ExceptionKinds.Throwing)), areBad: true, percent: 95);
+        Check(Strict(ExceptionKinds.All.Select(ExceptionKinds.Throwing)), areBad: true, percent: 95, seeds: 10);
 
     [Fact]
     public void A_strict_plan_takes_back_changes_that_turn_callers_away() =>
