@@ -162,7 +162,7 @@ public sealed class SerializerTests : IDisposable
         {
             Pace = new() { Successes = 6 }, Exceptions = [new("FormatException in Cart.Add", new(9, 2), new(5, 1), default)],
         },
-        new ThrownExceptions("build", ["FormatException in Cart.Add"]),
+        new ThrownExceptions("build", ["FormatException in Cart.Add"]), Application with { IsJob = true, CleanEndAge = TimeSpan.FromSeconds(3) },
         new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1, 3),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true, Kind = ProblemKind.Lagging, Subject = "shop" },
         default(NodeSample) with { LagRevisions = 1 },
