@@ -77,6 +77,29 @@ public sealed class PutBackTests(CompanySite company, Browser browser)
     }
 
     [Fact]
+    public async Task A_flag_comes_back_with_its_expiry_and_its_metadata_and_Undo_takes_both_away_again()
+    {
+        await using var client = Connect();
+        var keys = await CreateAsync(client, "back-flag");
+        await keys.PutAsync("sale", "on", new() { MetadataText = "ticket 7", TimeToLive = TimeSpan.FromHours(1) }, Stop);
+        var before = (await keys.GetAsync("sale", ReadOptions.Linearizable, Stop))!;
+        await keys.PutAsync("sale", "on", cancellation: Stop);
+        var page = await company.SignInAsync(browser, "ed:on-call");
+        await page.GoAsync("/keyspaces/back-flag/flag/sale");
+        await page.WaitAsync("document.querySelectorAll('.history .words').length === 2", "both versions");
+        await page.ClickAsync("Put this back");
+        await page.ClickAsync("Save");
+        await page.SeeAsync("by on-call/ed");
+        AssertSameExtras(before, (await keys.GetAsync("sale", ReadOptions.Linearizable, Stop))!);
+
+        await page.ClickAsync("Undo");
+        await page.SeeAsync("Undone");
+        var after = (await keys.GetAsync("sale", ReadOptions.Linearizable, Stop))!;
+        Assert.Equal(("", null), (after.MetadataText, after.ExpiresAt));
+        await page.EndAsync();
+    }
+
+    [Fact]
     public async Task A_value_of_git_that_is_put_back_is_drift_for_the_next_apply()
     {
         var file = company.Cluster.PathOf("prices.json");

@@ -166,7 +166,7 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
             resetDates();
         },
 
-        putBack(_: Uint8Array, earlier: Entry) {
+        putBack(earlier: Entry) {
             if (mayReplace(name)) {
                 update(() => ({ value: toBase64(earlier.value), text: null, fields: {}, isOn: null, earlier }));
                 resetDates();

@@ -65,11 +65,10 @@ export function Extras({ of: { expiresAt, metadata } }: { of: Entry }) {
 }
 
 /** Whether an expired version comes back is the user's decision, which the name of the button states. */
-function PutBack({ version, restore }: { version: Version; restore: NonNullable<HistoryProps['restore']> }) {
+function PutBack({ version, restore }: { version: Version; restore: (earlier: Entry) => void }) {
     const hasExpired = version.expiresAt !== undefined && hasPassed(version.expiresAt);
     const click = () => {
-        const earlier = { ...entryIn(version), ...hasExpired && { expiresAt: null } };
-        restore(earlier.value, earlier);
+        restore({ ...entryIn(version), ...hasExpired && { expiresAt: null } });
         scrollTo({ top: 0 });
     };
     return (
@@ -100,7 +99,7 @@ interface HistoryProps {
     revision: number;
 
     /** Null where nothing may be changed. */
-    restore: ((value: Uint8Array, earlier: Entry) => void) | null;
+    restore: ((earlier: Entry) => void) | null;
 
     /** A version in words. Its difference is then folded. */
     describe?: (value: Uint8Array) => ComponentChildren;

@@ -121,7 +121,7 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
                         {!open.isStaged && may('SeeCluster')
                             && <Everywhere keyspace={keyspace} id={id} revision={entry?.revision ?? 0} saved={saved} />}
                     </aside>
-                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? (_, earlier) => setRestored(earlier) : null} />
+                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? setRestored : null} />
                 </div>
             )}
         </>
