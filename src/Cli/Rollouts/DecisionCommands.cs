@@ -43,7 +43,8 @@ internal static class DecisionCommands
     {
         var (keyspace, change) = (ValueCommands.KeyspaceArgument(), ChangeOption());
         var verb = new Verb(
-            "accept", Needs.Write, "Lets one change pass with a collapse, or with the doubts that a ring waits with. They stay in its result",
+            "accept", Needs.Write,
+            "Lets one change pass with a collapse, or with the new exceptions or doubts that its status lists. They stay in its result",
             "qs rollout accept routes --change 57")
         {
             keyspace, change,
