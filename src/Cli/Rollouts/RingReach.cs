@@ -27,11 +27,14 @@ internal sealed record RingReach(string Name, IReadOnlyList<ServedRegion>? Regio
             await using var connection = run.Connect();
             for (var start = TimeProvider.System.GetTimestamp(); ; await Task.Delay(NodeReach.Period, run.Cancellation))
             {
-                if (RegionPosition.Of(await connection.WalkAsync(run.Deadline, null, run.Cancellation)) is not { } positions)
+                var walk = await connection.WalkAsync(run.Deadline, null, run.Cancellation);
+                if (RegionPosition.Of(walk) is not { } positions)
                 {
                     return names.ConvertAll(name => new RingReach(name, null, "the hub has not answered"));
                 }
 
+                // The gateway may be in a paused region, which does not know what it has missed.
+                await new RolloutClient(run.Client).ReadAsync(names[0], ReadOptions.AtLeast(walk.Overview!.Context.Position), run.Cancellation);
                 List<RingReach> found = [];
                 foreach (var name in names)
                 {

@@ -15,8 +15,8 @@ internal sealed record RegionPosition(RegionName Region, bool IsHub, string Stat
     /// <summary>True if it is expected to get a change within moments.</summary>
     public bool IsFollowing => State == RegionOverview.InSync;
 
-    /// <summary>From the reports of regions, the hub first. Null if the hub is not known.</summary>
-    public static List<RegionPosition>? Of(Overview? overview) => overview?.Hub is not { } hub ? null :
+    /// <summary>From the reports of regions, the hub first. Null if the hub is not heard.</summary>
+    public static List<RegionPosition>? Of(Overview? overview) => overview?.Hub is not { Level: not HealthLevel.Silent } hub ? null :
     [
         hub.Missing.Length == 0 ? new(hub.Region, true, RegionOverview.InSync, [], null) : new(hub.Region, true, Lacks(hub.Missing.Length), [], 0),
         .. overview.Regions.Select(Of).OrderBy(one => one.Region.Value, StringComparer.Ordinal),

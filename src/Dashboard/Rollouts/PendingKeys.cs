@@ -89,37 +89,38 @@ internal sealed class PendingKeys(IQuicksilverClient client, KeyspaceSummary sta
 
     /// <summary>The first keys of a held change that were written again or pushed since, each as the rings had it.</summary>
     /// <param name="intact">Keys that are still pending as they were.</param>
-    public async Task<List<(KeyDifference Change, AuditEntry Write)>> ReadReplacedAsync(IReadOnlySet<Key> intact, int limit)
+    /// <returns>A change is null if the caller or the change log does not have its values.</returns>
+    public async Task<List<(Key Key, KeyDifference? Change, AuditEntry Write)>> ReadReplacedAsync(IReadOnlySet<Key> intact, int limit)
     {
-        List<(KeyDifference, AuditEntry)> replaced = [];
         if (state.Reason is null || state.Source <= state.Finished)
         {
-            return replaced;
+            return [];
         }
 
-        var source = new Revision(state.Source);
-        var page = await ReadAuditAsync(new() { Keyspace = Next, Before = source.Next }).ConfigureAwait(false);
+        var page = await ReadAuditAsync(new() { Keyspace = Next, Before = new(state.Source + 1) }).ConfigureAwait(false);
         var written =
             from write in page.Entries
             where write.Revision.Value > state.Finished
             from change in write.Changes
             where change.Kind != ChangeKind.PrefixDeleted && !intact.Contains(change.Key)
             select (change.Key, Write: write);
+        var read = await Task.WhenAll(written.DistinctBy(one => one.Key).Take(limit)
+            .Select(async one => (one.Key, Change: await ReadStartedAsync(one.Key).ConfigureAwait(false), one.Write))).ConfigureAwait(false);
+        return [.. read.Where(one => one.Change is null || HasOtherContent(one.Change))];
+    }
+
+    private async Task<KeyDifference?> ReadStartedAsync(Key key)
+    {
+        ValueTask<Entry?> ReadAsync(string copy) =>
+            client.Keyspace(copy).History.GetAsync(key, new(state.Source), withLargeValue: false, cancellation);
         try
         {
-            foreach (var (key, write) in written.DistinctBy(one => one.Key).Take(limit))
-            {
-                var before = await client.Keyspace(Stable).History.GetAsync(key, source, withLargeValue: false, cancellation).ConfigureAwait(false);
-                var after = await client.Keyspace(Next).History.GetAsync(key, source, withLargeValue: false, cancellation).ConfigureAwait(false);
-                replaced.AddRange(new KeyDifference(key, before, after) is var change && HasOtherContent(change) ? [(change, write)] : []);
-            }
+            return new(key, await ReadAsync(Stable).ConfigureAwait(false), await ReadAsync(Next).ConfigureAwait(false));
         }
         catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e) || e.Code == QuicksilverErrorCode.TooOld)
         {
-            // The pending keys are still of use.
+            return null;
         }
-
-        return replaced;
     }
 
     private async Task<KeyWrites> FindWritesAsync(IEnumerable<Key> keys, Revision? before)

@@ -126,7 +126,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         HasCollapsed = state.Rejected is { HasCollapsed: true },
         Operations = (state.Operations ?? []).Select(one => new
         {
-            one.Ring, one.Application, one.Operation, one.Before, one.WithChange, one.Elsewhere, one.Points,
+            one.Ring, one.Application, one.Operation, one.Before, one.WithChange, one.Elsewhere, one.Points, one.IsException,
             Verdict = RolloutWords.Describe(one),
             IsCause = one.Verdict == OperationVerdict.Broken || (one.Doubt == DoubtKind.Collapsed && state.Rejected?.HasCollapsed == true),
             IsWorse = one.Verdict > OperationVerdict.Usual || one.Doubt is not null,
@@ -185,7 +185,8 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         {
             Differences = named, HasMore = found.Count > MaxDifferences, AbortedBy = await pending.FindAborterAsync().ConfigureAwait(false),
             Replaced = replaced.Select(one => new Difference(
-                one.Change.Key.Memory, SideOf(one.Change.Before), SideOf(one.Change.After), ChangeWords.Of(one.Change, now, zone), HasStarted: false)
+                one.Key.Memory, SideOf(one.Change?.Before), SideOf(one.Change?.After),
+                one.Change is { } change ? ChangeWords.Of(change, now, zone) : new("changed", false, null, [], 0), HasStarted: false)
             {
                 By = one.Write.Principal, At = one.Write.CommittedAt,
             }),

@@ -85,7 +85,7 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
 
         await using var site = await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true);
         var page = await browser.EnterAsync(site, "/rollouts/limits");
-        await page.ClickAsync("Accept the collapse");
+        await page.ClickAsync("Accept the effects");
         await page.SeeAsync("1 pending key");
         await page.CheckLayoutsAsync("accept-collapse");
         await page.TypeAsync("Type limits to confirm", "limits");

@@ -43,6 +43,11 @@ public sealed class OutagePageTests(Browser browser)
         Assert.Contains("no leader", (await page.RunAsync("document.querySelector('dialog [role=alert]').innerText")).GetString());
         Assert.DoesNotMatch("linearizable|not known whether", await page.TextAsync());
         await page.CheckLayoutsAsync("kill-without-leader");
+
+        // The answer to an attempt is lost.
+        await page.RunAsync("void (window.fetch = () => Promise.reject(new TypeError()))");
+        await page.ClickAsync("Switch it off");
+        await page.SeeAsync("It is not known whether the flag was switched off.");
         await page.EndAsync();
 
         var run = await killing;

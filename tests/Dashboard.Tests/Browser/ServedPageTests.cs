@@ -115,6 +115,9 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
         {
             Assert.DoesNotContain("All rings have the stable copy", await page.TextAsync());
             Assert.Contains("stable, except in eu", await company.Cluster.RunAsync("rollout status abort"));
+            var inside = await QsRun.StartAsync(
+                "rollout", "status", name, "--gateway", Live.Gateway(region), "--certificate", company.Cluster.Certificate, "--timeout", "60");
+            Assert.Contains(sentence, inside.Errors);
             await page.CheckLayoutsAsync("rings-taken-back");
         }
 
@@ -155,6 +158,7 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
         var page = await company.SignInAsync(browser, "di:on-call");
         await page.GoAsync("/keyspaces/groups/flag/sale");
         await Task.WhenAll(page.SeeAsync("Saved, not live yet"), page.SeeAsync("The saved rules of the segment beta are not live yet."));
+        Assert.True((await page.RunAsync("document.querySelector('.rings .pill.on') === null")).GetBoolean());
         await page.CheckLayoutsAsync("segment-pending");
 
         await company.QsAsync("rollout set groups --freeze false");
@@ -171,18 +175,29 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
     }
 
     /// <summary>A kill switch leaves the other edits of a flag pending, and leaves nothing of a change that only switched it on.</summary>
+    /// <remarks>A person who got their rights after the first write may not read its value, but still sees the author.</remarks>
     [Theory]
     [InlineData("edited", "flag percent edited sale 10", """{"enabled":true}""")]
     [InlineData("switched", "flag off switched sale", """{"id":"sale","enabled":true}""")]
+    [InlineData("late", "flag percent late sale 10", """{"enabled":true}""")]
     public async Task A_change_that_was_aborted_and_killed_keeps_its_author_and_its_ring(string name, string first, string change)
     {
-        var (ada, page) = (await company.SignInAsync(browser, "ada:on-call"), await company.SignInAsync(browser, "di:on-call"));
+        var ada = await company.SignInAsync(browser, "ada:on-call");
         await StageAsync(name, first);
+        var role = name == "late" ? name : "on-call";
+        if (name == "late")
+        {
+            await company.QsAsync(
+                "access trust late --issuer company --claim roles=late",
+                "access grant late --operate --read late --write late --write quicksilver.rollouts/late/");
+        }
+
+        var page = await company.SignInAsync(browser, $"di:{role}");
         await PutAsync(ada, name, "sale", change);
         await BakeAsync(name);
         await page.GoAsync($"/rollouts/{name}");
         await OrderAsync(page, name, "Abort", "Take the change back");
-        await page.SeeAsync("Aborted by on-call/di");
+        await page.SeeAsync("Aborted by");
         var killed = await page.RunAsync($$"""
             fetch('api/now/{{name}}/off', { method: 'POST', headers: { 'X-Quicksilver-Dashboard': '1', 'Content-Type': 'application/json' }, body: '{"name":"sale"}' })
                 .then(answer => answer.status)
@@ -192,7 +207,7 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
         await page.SeeAsync("Ring 1 had this. The key was changed again since.");
         var hold = (await page.RunAsync("document.querySelector('.hold section').innerText")).GetString();
         Assert.Contains("by on-call/ada", hold);
-        Assert.DoesNotMatch("on-call/di|No ring has had", hold);
+        Assert.DoesNotMatch("/di|No ring has had", hold);
         await (name == "edited" ? page.SeeAsync("by on-call/ada, then by on-call/di") : Task.CompletedTask);
         await (name == "edited" ? page.CheckLayoutsAsync("held-killed") : Task.CompletedTask);
         await Task.WhenAll(ada.EndAsync(), page.EndAsync());

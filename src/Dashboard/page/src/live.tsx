@@ -131,7 +131,7 @@ export function RingState({ of, saved }: { of: Standing; saved: View | null }) {
     const details = of.oldSegments.length === 0 ? 'other details' : `the saved ${segmentsOf(of.oldSegments)}`;
     return (
         <>
-            <span class={`pill ${of.lack === null ? kind : 'pending'}`}
+            <span class={`pill ${of.lack === null && of.oldSegments.length === 0 ? kind : 'pending'}`}
                 title={of.view?.problem ?? of.view?.sentences.join(' ')}>{word}</span>
             {of.lack !== null && <small class="late">{of.lack}</small>}
             {of.due !== null

@@ -35,6 +35,9 @@ export interface Operation {
 
     /** Empty for all requests of the application together. */
     operation: string;
+
+    /** Whether the operation is a kind of exception. Its counts are reports, and those that had the exception have failed. */
+    isException: boolean;
     verdict: string;
     isWorse: boolean;
 

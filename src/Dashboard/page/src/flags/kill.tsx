@@ -28,6 +28,7 @@ interface KillProps {
 
 export function KillButton({ keyspace, id, metadata, standings, done }: KillProps) {
     const [step, setStep] = useState<'closed' | 'asked' | 'guarded'>('closed');
+    const mayBeDone = useRef(false);
     const name = toText(bytesOf(id));
     const delayed = keyspace.reach?.flatMap(ring => ring.delayed) ?? [];
     const isOffered = mayEdit(keyspace, id) && name !== null && standings.some(one => !isOff(one) && one.view!.canSwitchOff);
@@ -38,14 +39,16 @@ export function KillButton({ keyspace, id, metadata, standings, done }: KillProp
     const kill = async () => {
         try {
             done(await (await post(`api/now/${keyspace.name}/off`, { name, overridesGuard: step === 'guarded' })).json() as Killed);
+            mayBeDone.current = false;
         } catch (error) {
             const problem = asProblem(error);
             if (isGuarded(problem)) {
                 setStep('guarded');
             }
 
-            // Another error of a server, such as a proxy's, may have come after the push.
-            const outcome = isUncertain(problem) || (problem.status >= 500 && problem.outcome === null && problem.title !== 'Unavailable')
+            // Another error of a server, such as a proxy's, may have come after the push. A later attempt does not undo that.
+            mayBeDone.current ||= isUncertain(problem) || (problem.status >= 500 && problem.outcome === null && problem.title !== 'Unavailable');
+            const outcome = mayBeDone.current
                 ? 'It is not known whether the flag was switched off. Trying again does no harm.' : 'Nothing was switched off.';
             throw new Problem(problem.status, problem.title, `${outcome} ${problem.message}`);
         }

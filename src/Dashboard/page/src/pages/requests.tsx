@@ -47,12 +47,17 @@ export function Requests({ of }: { of: Rollout }) {
                                     <td class="more">{failuresOf(one.before)}</td>
                                     <td>{failuresOf(one.withChange)}</td>
                                     <td class="more">{failuresOf(one.elsewhere)}</td>
-                                    <td class="more">{clientErrorsOf(one.withChange)} (before: {clientErrorsOf(one.before)})</td>
+                                    <td class="more">
+                                        {one.isException ? '-' : `${clientErrorsOf(one.withChange)} (before: ${clientErrorsOf(one.before)})`}
+                                    </td>
                                 </tr>
                             ))}
                         </tbody>
                     </table>
                     <p class="soft">A request has failed if it got a server error, was aborted, or was far slower than usual.</p>
+                    {of.operations.some(one => one.isException) && (
+                        <p class="soft">The counts of an exception are the reports that had it, whether or not it was caught.</p>
+                    )}
                     <FailureChart of={drawn} />
                 </>
             )}
@@ -118,12 +123,12 @@ function FailureChart({ of }: { of: Operation }) {
             chart.destroy();
         };
     }, [of]);
-    const summary = `${failuresOf(of.before)} failed before, and ${failuresOf(of.withChange)} with the change`;
+    const summary = `${failuresOf(of.before)} ${of.isException ? 'reports had it' : 'failed'} before, and ${failuresOf(of.withChange)} with the change`;
     return (
         <figure>
             <figcaption>
                 <span>
-                    Failures of <Shown of={nameOf(of)} /> in ring {of.ring}
+                    {of.isException ? 'Reports with' : 'Failures of'} <Shown of={nameOf(of)} /> in ring {of.ring}
                     {of.elsewhere.total > 0 && '. The dashed line shows the regions without the change.'}
                 </span>
             </figcaption>

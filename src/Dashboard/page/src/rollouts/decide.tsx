@@ -45,10 +45,10 @@ export const stepOrders: Record<StepOrder, Words> = {
             + `unless their failures rise.${approvalOf(of)}`,
     },
     'accept-collapse': {
-        button: 'Accept the collapse', action: 'Accept it for this change', title: of => `Accept the collapse of change ${of.change} of ${of.name}`,
+        button: 'Accept the effects', action: 'Accept it for this change', title: of => `Accept the effects of change ${of.change} of ${of.name}`,
         command: named('accept'),
-        text: of => `This one change is not stopped for the callers that it turns away, and ring ${of.ring} starts its bake again. `
-            + 'Failures still stop it, and the collapse stays in its result as a doubt.',
+        text: of => `This one change is not stopped for callers that it turns away, or for new exceptions, and ring ${of.ring} starts its bake again. `
+            + 'Failed requests still stop it, and what you accept stays in its result as a doubt.',
     },
 };
 
@@ -108,9 +108,9 @@ function Evidence({ of, readers, isSkip }: { of: Rollout; readers: Readers | nul
         : `Ring ${of.ring} has baked for at most ${duration(bakeSeconds - secondsUntil(of, of.ring + 1))} of ${duration(bakeSeconds)}.`;
     const lines = [
         ...isSkip ? [bake] : [],
-        ...of.operations.filter(one => one.isWorse).map(({ operation, application, verdict, withChange, before }) =>
-            `${operation || 'All requests'} in ${application}: ${verdict}. ${count(withChange.failed)} of ${count(withChange.total)} failed `
-                + `with the change, and ${count(before.failed)} of ${count(before.total)} before.`),
+        ...of.operations.filter(one => one.isWorse).map(({ operation, application, verdict, withChange, before, isException }) =>
+            `${operation || 'All requests'} in ${application}: ${verdict}. ${count(withChange.failed)} of ${count(withChange.total)} `
+                + `${isException ? 'reports had it' : 'failed'} with the change, and ${count(before.failed)} of ${count(before.total)} before.`),
         ...of.doubts.map(one => one.text),
         ...failing.slice(0, maxReaders).map(one => `${one.name} in region ${one.region} is ${one.health}${one.problem ? `: ${one.problem}` : '.'}`),
         ...failing.length > maxReaders ? [`${count(failing.length - maxReaders)} more instances are not healthy.`] : [],

@@ -22,6 +22,10 @@ export function CauseLine({ of, abortedBy = null }: { of: Rollout; abortedBy?: s
         return <>Readers {readers.application !== '' && <>of <Shown of={readers.application} /> </>}failed</>;
     }
 
+    if (operation?.isException) {
+        return <><Shown of={operation.application} /> keeps throwing <Shown of={operation.operation} /></>;
+    }
+
     if (operation) {
         const verb = of.hasCollapsed ? 'stopped succeeding' : 'failed';
         return <><Shown of={operation.operation || 'Requests'} /> {verb} in <Shown of={operation.application} /></>;
@@ -33,7 +37,7 @@ export function CauseLine({ of, abortedBy = null }: { of: Rollout; abortedBy?: s
 function Rates({ of, hasCollapsed }: { of: Operation; hasCollapsed: boolean }) {
     const share = ({ total, failed, clientErrors, redirects = 0 }: RequestCount) => {
         const bad = hasCollapsed ? failed + clientErrors + redirects : failed;
-        return total === 0 ? '-' : <>{Number((100 * bad / total).toFixed(1))} % <small>of {count(total)}</small></>;
+        return total === 0 ? '-' : <>{Number((100 * bad / total).toFixed(1))} % <small>of {count(total)}{of.isException && ' reports'}</small></>;
     };
     return (
         <dl class="stats">

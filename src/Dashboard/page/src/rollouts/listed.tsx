@@ -27,9 +27,9 @@ export const holdOrders: Record<HoldOrder, { button: string; title: string; acti
         text: 'The hold ends, and all these keys go to ring 1. Resume only if the change was corrected, or was not at fault.',
     },
     'accept-collapse': {
-        button: 'Accept the collapse', title: 'Accept the collapse in', action: 'Accept it, and send these keys', command: 'accept',
-        text: 'The hold ends, and all these keys go to ring 1. This one change is not stopped for the callers that it turns away. '
-            + 'Failures still stop it, and the collapse stays in its result as a doubt.',
+        button: 'Accept the effects', title: 'Accept the effects of the change of', action: 'Accept it, and send these keys', command: 'accept',
+        text: 'The hold ends, and all these keys go to ring 1. This one change is not stopped for callers that it turns away, or for '
+            + 'new exceptions. Failed requests still stop it, and what you accept stays in its result as a doubt.',
     },
 };
 
