@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
@@ -33,6 +32,9 @@ internal sealed class ExceptionListener : IDisposable
     private readonly int[] _thrown = new int[Groups];
     private readonly AsyncLocal<OpenRequest?> _current;
 
+    /// <summary>It goes into the hashes that stand for chance, so that each report has another sample.</summary>
+    private int _reads;
+
     private ExceptionListener(AsyncLocal<OpenRequest?> current) => _current = current;
 
     /// <param name="host">The same object for all keyspaces of a host.</param>
@@ -61,15 +63,14 @@ internal sealed class ExceptionListener : IDisposable
         }
 
         Array.Clear(_thrown);
-        string[] kinds = [.. sample.Select(ExceptionKind.Of).OfType<string>().Distinct()];
-        Random.Shared.Shuffle(kinds);
+        _reads++;
+        var kinds = sample.Select(ExceptionKind.Of).OfType<string>().Distinct().OrderBy(kind => HashCode.Combine(kind, _reads));
         return new(s_build, [.. kinds.Take(ExceptionFigures.MaxKinds)]);
     }
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnThrown;
 
     /// <summary>Invariant: it neither throws, nor waits, nor runs code of the application.</summary>
-    [SuppressMessage("Security", "CA5394", Justification = "The sample is no secret.")]
     private void OnThrown(object? sender, FirstChanceExceptionEventArgs thrown)
     {
         // Only a request tells to which of several hosts an exception belongs. A timeout of HttpClient looks like a cancellation.
@@ -83,7 +84,7 @@ internal sealed class ExceptionListener : IDisposable
         var hash = HashCode.Combine(RuntimeHelpers.GetHashCode(exception.GetType()), RuntimeHelpers.GetHashCode(request?.Operation));
         var group = (int)((uint)hash % Groups);
         var earlier = (Interlocked.Increment(ref _thrown[group]) - 1) & int.MaxValue;
-        var slot = earlier < SamplesOfGroup ? earlier : Random.Shared.Next(earlier);
+        var slot = earlier < SamplesOfGroup ? earlier : (HashCode.Combine(earlier, _reads) & int.MaxValue) % earlier;
         if (slot < SamplesOfGroup)
         {
             Volatile.Write(ref _samples[(group * SamplesOfGroup) + slot], exception);
