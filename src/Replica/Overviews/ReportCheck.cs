@@ -41,7 +41,7 @@ internal static class ReportCheck
         Readers = region.Readers is { } readers ? Clean(readers) : null,
     };
 
-    private static ReaderSummary Clean(ReaderSummary readers)
+    public static ReaderSummary Clean(ReaderSummary readers)
     {
         var rings = (readers.Rings ?? []).Where(ring => ring is not null && KeyspaceName.TryParse(ring.Keyspace.Value, out _))
             .DistinctBy(ring => ring.Keyspace).Take(ReaderTally.MaxRings).Select(ring => ring with
@@ -62,7 +62,7 @@ internal static class ReportCheck
             .Select(Clean)])
     {
         StartRevision = readers.StartRevision, Requests = readers.Requests.Bounded(), RecentRequests = readers.RecentRequests.Bounded(),
-        Unused = UnusedTally.Bound(readers.Unused),
+        Unused = UnusedTally.Bound(readers.Unused), IsJob = readers.IsJob, CleanEndAge = readers.CleanEndAge is { } end ? Bound(end) : null,
     };
 
     private static ReaderTrouble Clean(ReaderTrouble trouble) => new(

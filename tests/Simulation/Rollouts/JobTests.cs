@@ -20,7 +20,7 @@ public sealed class JobTests : TimeProvider
     private Func<bool> _fails = () => false;
     private (End End, bool HasNewNames, int Minutes) _job = (End.ExitCode, true, 1);
 
-    public JobTests() => _region = new("eu", 1, 1, this);
+    public JobTests() => _region = new("eu", 1, 1, this) { IsChecked = true };
 
     public enum End
     {

@@ -33,6 +33,9 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
     /// <summary>Until then it neither replicates nor reports.</summary>
     public long CutOffUntil { get; set; }
 
+    /// <summary>True if its reports pass the hub's check of their form, which takes time.</summary>
+    public bool IsChecked { get; init; }
+
     /// <summary>What has last reached the hub.</summary>
     public RegionEvidence Evidence { get; private set; } = RolloutEvidence.Of(name, 0, default, false, default, null);
 
@@ -76,7 +79,7 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
             var summary = ReaderTally.Summarize(
                 Array.ConvertAll(_tables, table => table?.Describe()), _tables.SelectMany(table => table?.List(static _ => true) ?? []));
             summary = summary with { Operations = OperationTally.Sum(_tables.SelectMany(table => table?.Operations.List() ?? [])) };
-            Evidence = RolloutEvidence.Of(name, now, default, true, new(Revision), summary);
+            Evidence = RolloutEvidence.Of(name, now, default, true, new(Revision), IsChecked ? ReportCheck.Clean(summary) : summary);
         }
     }
 }
