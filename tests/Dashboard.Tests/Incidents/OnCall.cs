@@ -90,11 +90,14 @@ internal sealed class OnCall(LiveCluster cluster, Site site, QuicksilverClient c
         await SendAsync(HttpMethod.Post, $"/api/undo/{name}/run", Request(preview.GetProperty("digest").GetString()));
     }
 
-    /// <summary>The keyspace must be held.</summary>
-    public async Task DiscardInDashboardAsync()
+    /// <summary>Sends what the page has shown with the order, as its button does.</summary>
+    public async Task OrderInDashboardAsync(string order)
     {
+        var shown = await site.GetAsync(
+            $"/api/rollouts/{name}", page => page.GetProperty("orders").EnumerateArray().Any(one => one.GetString() == order), $"'{order}'");
         var listed = (await site.GetAsync($"/api/rollouts/{name}/pending")).GetProperty("listed").GetString();
-        await SendAsync(HttpMethod.Post, $"/api/orders/{name}/discard", JsonSerializer.Serialize(new { confirm = name, listed }));
+        var step = shown.GetProperty("step").GetString();
+        await SendAsync(HttpMethod.Post, $"/api/orders/{name}/{order}", JsonSerializer.Serialize(new { confirm = name, step, listed }));
     }
 
     public async ValueTask DisposeAsync()

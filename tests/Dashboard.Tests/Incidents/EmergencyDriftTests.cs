@@ -20,7 +20,7 @@ public sealed class EmergencyDriftTests(SharedCluster shared)
     {
         public IKeyspace Keys => Person.Client.Keyspace(Person.Written);
 
-        public Task QsAsync(string line) => Person.QsAsync(line.Replace("NEXT", Person.Written).Replace("NAME", Person.Name));
+        public Task<QsRun> QsAsync(string line) => Person.QsAsync(line.Replace("NEXT", Person.Written).Replace("NAME", Person.Name));
 
         public async Task SendAsync(HttpMethod method, string key)
         {
@@ -71,7 +71,7 @@ public sealed class EmergencyDriftTests(SharedCluster shared)
         ["discard in the dashboard"] = async scene =>
         {
             await scene.QsAsync("rollout abort NAME");
-            await scene.Person.DiscardInDashboardAsync();
+            await scene.Person.OrderInDashboardAsync("discard");
         },
     };
 
