@@ -2,6 +2,7 @@ using System.Text;
 using Quicksilver.Cli.Apply;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Cli.Tests.Apply;
 
@@ -48,6 +49,16 @@ public sealed class ApplyPlannerTests
         var entry = value is null ? null : Stored(value, owner, applied);
         Assert.Equal(action, $"{Plan(file, entry).Steps.SingleOrDefault()?.Action}");
         Assert.Equal(overwritten, $"{Plan(file, entry, overwrites: true).Steps.SingleOrDefault()?.Action}");
+    }
+
+    [Fact]
+    public void Row_of_an_inventory_has_its_golden_bytes()
+    {
+        var price = new AppliedKey(AppliedKey.ValueOf(ApplyMark.HashOf("20"u8)), "5:shop.json");
+        List<KeyValuePair<ulong, AppliedKey>> items =
+            [new(Inventory.HashOf("prod/price"), price), new(2, new(0, "5:other.json")), new(3, price)];
+        Golden.Check("inventory-key", InventoryRows.KeyOf("shop-repo", 7, "prod/"u8).Span);
+        Assert.Equal(items, InventoryRow.Read(Golden.Check("inventory-row-1", InventoryRow.Write(items).Span)));
     }
 
     [Fact]
