@@ -159,7 +159,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         {
             var created = plan.Steps.Where(step => step.Action == ApplyAction.Create).Select(step => step.Key).ToList();
             run.Warn($"owner '{request.Owner}' has no inventory yet, so it is not known whether new keys were deleted by hand before: "
-                + $"{Some(created)}. The first 'qs apply' after 'qs hub upgrade' stores one.");
+                + $"{Some(created)}. At feature level 10, 'qs apply' stores one; 'qs keyspace undelete' does not restore it.");
         }
     }
 

@@ -73,8 +73,6 @@ internal static class ServedRegions
             before = page.Next;
         }
 
-        // Before its first state, a keyspace was not staged.
-        states.AddRange(states[^1].State is { Phase: RolloutPhase.Preparing, FormerRings: 0 } ? [new(0, RolloutState.None)] : []);
         states.Reverse();
         return states;
     }
@@ -92,7 +90,8 @@ internal static class ServedRegions
             return Serving.Current;
         }
 
-        if (at < 0 || IsCopying(states[at].State, RingOf(states[at].State, region)))
+        // The states say nothing of the writes from before the keyspace was staged.
+        if (at < 0 || states[at].State.Phase == RolloutPhase.Off || IsCopying(states[at].State, RingOf(states[at].State, region)))
         {
             return Serving.Unknown;
         }

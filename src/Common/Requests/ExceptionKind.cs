@@ -10,7 +10,10 @@ internal static class ExceptionKind
 
     /// <summary>These throw for their callers, or handle their own exceptions, as a connection does that is lost and opened again.</summary>
     private static readonly string[] s_plumbing =
-        [Ours, "System.", "Internal.", "Interop.", "Microsoft.AspNetCore.Server.", "Orleans", "Grpc.", "Google.", "DotNext.", "RocksDbSharp."];
+    [
+        Ours, "System.", "Internal.", "Interop.", "Microsoft.AspNetCore.Server.", "Orleans.", "OrleansCodeGen.", "Grpc.", "Google.",
+        "DotNext.", "RocksDbSharp.",
+    ];
 
     /// <summary>Returns null for an exception that has not concerned the application.</summary>
     public static string? Of(Exception exception)

@@ -166,6 +166,9 @@ internal sealed record RingStep(long Began, long Revision);
 /// <summary>The revisions <c>[Start, End)</c>.</summary>
 internal sealed record DiscardedWrites(long Start, long End);
 
+/// <summary>The log times <c>[Start, End)</c>, in milliseconds.</summary>
+internal sealed record LogPeriod(long Start, long End);
+
 /// <summary>The values that a rollout has replaced in the stable copy.</summary>
 /// <param name="At">The log time, in milliseconds, at which it passed its last ring.</param>
 /// <param name="Digests">One for each key with its former value, or one for all keys of a large change.</param>
@@ -243,6 +246,13 @@ internal sealed record RolloutState
 
     /// <summary>Of the latest rollouts that have passed all rings, the newest first. Null if there is none.</summary>
     public IReadOnlyList<ReplacedValues>? Replaced { get; init; }
+
+    /// <summary>True if the running change has ended refusals or failures in a ring, so that the values before it were not good.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRepair { get; init; }
+
+    /// <summary>When rings last had changes that were taken back. Null if none was.</summary>
+    public LogPeriod? TakenBack { get; init; }
 
     /// <summary>The log time of the latest push, or of the latest return to values that were served before. 0 if there was none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -31,8 +31,20 @@ internal static class ChangeDigests
     public static List<ReplacedValues> Remember(RolloutFacts facts, string stable, IReadOnlyList<Key> keys)
     {
         int[] digests = keys.Count > MaxKeys ? [Of(facts.Copies, stable, keys)] : [.. keys.Select(key => Of(facts.Copies, stable, key))];
-        var count = digests.Length;
-        return [new(facts.Now, digests), .. Recent(facts).TakeWhile(one => (count += one.Digests.Length) <= MaxDigests)];
+        var count = 0;
+        return
+        [
+            .. Recent(facts).Prepend(new(facts.Now, digests)).Where(one => one.Digests.Length > 0)
+                .TakeWhile(one => (count += one.Digests.Length) <= MaxDigests),
+        ];
+    }
+
+    /// <summary><see cref="RolloutState.Replaced"/> without the values that these keys have in the stable copy.</summary>
+    public static List<ReplacedValues>? Forget(RolloutFacts facts, string stable, IReadOnlyList<Key> keys)
+    {
+        var withdrawn = keys.Select(key => Of(facts.Copies, stable, key)).Append(Of(facts.Copies, stable, keys)).ToHashSet();
+        return facts.State.Replaced?.Select(one => one with { Digests = [.. one.Digests.Except(withdrawn)] })
+            .Where(one => one.Digests.Length > 0).ToList();
     }
 
     private static IEnumerable<ReplacedValues> Recent(RolloutFacts facts) =>

@@ -158,7 +158,11 @@ internal sealed class RolloutStateMachine(string name)
                     AcceptedExceptions = AcceptExceptions(state),
                 },
             OrderKind.Discard or OrderKind.DiscardListed => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
-            OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision), IntervenedAt = facts.Now },
+            OrderKind.Push => state with
+            {
+                Push = new(order.Keys!, facts.Revision), IntervenedAt = facts.Now,
+                Replaced = ChangeDigests.Forget(facts, name, [.. order.Keys!.Select(one => Key.From(one.Key))]),
+            },
             _ => state,
         };
     }
@@ -311,6 +315,7 @@ internal sealed class RolloutStateMachine(string name)
         return facts.State.Plan! switch
         {
             { IsFrozen: true } => "the end of the freeze",
+            _ when _gate!.HasNewException => RolloutPlan.Decision,
             { IsStrict: true } when doubts?.Exists(NeedsDecision) == true => RolloutPlan.Decision,
             var plan => plan.ApprovedRing == facts.State.Ring ? RolloutPlan.Approval : null,
         };
@@ -327,7 +332,8 @@ internal sealed class RolloutStateMachine(string name)
         }
 
         var doubts = ring == 1 ? null : PassDoubts(facts, hasRequests: withoutRequests?.Contains(state.Ring) != true);
-        state = state with { Operations = null, RingsWithoutRequests = withoutRequests, Doubts = doubts };
+        var isRepair = ring > 1 && (state.IsRepair || GateOf(facts).IsRepair);
+        state = state with { Operations = null, RingsWithoutRequests = withoutRequests, Doubts = doubts, IsRepair = isRepair };
         if (ring > state.Plan!.Rings.Count)
         {
             _census.ForgetPaces();
@@ -335,7 +341,8 @@ internal sealed class RolloutStateMachine(string name)
             return state with
             {
                 Phase = RolloutPhase.Finishing, Waiting = null, Restarts = Rewrites.Keep(state, change.Rewritten),
-                Operations = GateOf(facts).DescribeOperations(), AcceptedDigest = null, Replaced = change.Remember(facts),
+                Operations = GateOf(facts).DescribeOperations(), AcceptedDigest = null,
+                Replaced = change.Remember(facts with { State = state }),
                 IntervenedAt = Math.Max(state.IntervenedAt, change.GoesBack ? state.Steps[^1].Began : 0),
             };
         }
@@ -385,6 +392,7 @@ internal sealed class RolloutStateMachine(string name)
         return state with
         {
             Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null, AcceptedDigest = null,
+            TakenBack = reason is null ? state.TakenBack : OldProblems.AddTakenBack(state, facts.Now),
             Baselines = [.. kept.TakeWhile(one => (bytes += one.SizeBytes()) <= MaxKeptBytes)],
             FailedStarts = gate?.FailedStarts ?? state.FailedStarts,
             Operations = gate?.DescribeOperations() ?? state.Operations, RingsWithoutRequests = null, Doubts = null,
@@ -405,7 +413,7 @@ internal sealed class RolloutStateMachine(string name)
             var state = MayTurnAway(facts)
                 ? facts.State with { Plan = facts.State.Plan! with { IsStrict = false } }
                 : facts.State with { AcceptedExceptions = null };
-            (_gate, _notedAt) = (new(name, state, ChangeOf(facts).HasKeyWith), facts.Now);
+            (_gate, _notedAt) = (new(name, state, ChangeOf(facts).HasKeyWith) { GoesBack = ChangeOf(facts).GoesBack }, facts.Now);
         }
 
         return _gate!;

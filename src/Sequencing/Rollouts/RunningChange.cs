@@ -48,11 +48,16 @@ internal sealed class RunningChange
     public int DigestOf(IStagedCopies copies) => _digest ??= ChangeDigests.Of(copies, RolloutNames.Ring(_name, 1), _keys);
 
     /// <summary>
-    /// To be called before the stable copy gets the change. The values that an undo replaces are not remembered, so their return is
-    /// judged as a new change.
+    /// To be called before the stable copy gets the change. The values that an undo or a repair replaces are withdrawn, so their
+    /// return is judged as a new change. A new page looks like a repair to the callers that came too early, so its key may still go.
     /// </summary>
-    public IReadOnlyList<ReplacedValues>? Remember(RolloutFacts facts) =>
-        GoesBack ? facts.State.Replaced : ChangeDigests.Remember(facts, _name, [.. Baking(facts.Copies)]);
+    public IReadOnlyList<ReplacedValues>? Remember(RolloutFacts facts)
+    {
+        var isGood = Baking(facts.Copies)
+            .ToLookup(key => !GoesBack && (!facts.State.IsRepair || facts.Copies.HashOf(_name, key) == ContentHash.Absent));
+        var rest = facts.State with { Replaced = ChangeDigests.Forget(facts, _name, [.. isGood[false]]) };
+        return ChangeDigests.Remember(facts with { State = rest }, _name, [.. isGood[true]]);
+    }
 
     public bool Has(Key key) => _keys.BinarySearch(key) >= 0;
 

@@ -98,6 +98,10 @@ public sealed partial class ThrownExceptionTests
         }
     }
 
+    [Fact]
+    public void A_namespace_that_starts_like_a_framework_belongs_to_the_application() =>
+        Assert.Equal("FormatException in OrleansShop.Till.Open", ExceptionKind.Of(Assert.Throws<FormatException>(OrleansShop.Till.Open)));
+
     [GeneratedRegex(@" [\d_]+\)")]
     private static partial Regex NumberOfLambda();
 

@@ -149,6 +149,21 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
     }
 
     [Fact]
+    public async Task A_region_that_was_paused_before_the_keyspace_was_staged_is_not_called_current()
+    {
+        await company.QsAsync("keyspace create early", "put early price old");
+        await Live.LevelAsync("us", Stop);
+        await PauseAsync("us");
+        await company.QsAsync("put early price new", "rollout set early --ring eu");
+
+        var status = JsonElement.Parse((await company.Cluster.RunAsync("rollout status early --json")).Split('\n')[0]);
+
+        Assert.Equal("unknown", status.GetProperty("regions").EnumerateArray().Single(one => $"{one.GetProperty("region")}" == "us")
+            .GetProperty("serves").GetString());
+        await ResumeAsync();
+    }
+
+    [Fact]
     public async Task A_saved_segment_is_not_live_on_the_page_of_its_flag_until_the_rings_have_it()
     {
         await company.QsAsync("keyspace create groups");

@@ -46,6 +46,31 @@ public sealed class ApprovalTests
         Assert.Equal(isStrict, _hub.State.Plan!.IsStrict);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_change_goes_back_unless_a_push_has_withdrawn_its_value(bool isPushed)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        foreach (var value in (int[])[2, 1])
+        {
+            _hub.Write(Key, value);
+            Pass(minutes: 4);
+        }
+
+        _hub.Write(Key, 2);
+        if (isPushed)
+        {
+            Order(new(OrderKind.Push) { Keys = [new("banner"u8.ToArray(), _hub.Store.Revision)] });
+        }
+
+        Pass(minutes: 4);
+        _hub.Write(Key, 1);
+        Pass(minutes: 0.5);
+        var change = new Sequencing.RunningChange(FleetHub.Name, new(_hub.State, _now, "", 0, _hub));
+        Assert.Equal(!isPushed, change.GoesBack);
+    }
+
     [Fact]
     public void A_ring_bakes_for_its_own_time()
     {

@@ -104,6 +104,18 @@ public sealed class DecisionTests
         Assert.Equal((RolloutPhase.Idle, false), (run.State.Phase, run.HasArrived));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_value_that_a_repair_has_replaced_is_stopped_for_its_collapse_again(bool isSkipped)
+    {
+        var run = Start(at => new(5) { ClientErrors = at.HasChange ? 0 : 1 }, minutes: 0.2);
+        _ = isSkipped ? run.Order(RolloutDecisions.Skip(run.State)).Order(RolloutDecisions.Skip(run.State)) : run;
+        Assert.True(run.Pass(TimeSpan.FromMinutes(20)).HasArrived);
+
+        Assert.True(run.Revert().State.Rejected?.HasCollapsed);
+    }
+
     private static Service Refusing(Moment at) => new(5) { ClientErrors = at.HasChange ? 1 : 0 };
 
     private static TrafficSimulation Start(Func<Moment, Service> page, double minutes) =>

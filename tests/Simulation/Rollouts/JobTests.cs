@@ -82,6 +82,29 @@ public sealed class JobTests : TimeProvider
     }
 
     [Fact]
+    public void A_run_that_failed_with_a_change_does_not_excuse_that_change_later()
+    {
+        (_job.Minutes, _fails) = (25, () => HasChange);
+        Release();
+        _hub.Write(Key, Old);
+        _hub.Write("switch", Changed);
+        Pass(12);
+        Assert.Equal(Changed, _hub.RowsOf(FleetHub.Name)["switch"]);
+
+        _hub.Write(Key, Changed);
+        Pass(14);
+        Assert.Contains("Export", _hub.State.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_change_that_kills_the_only_run_of_its_bake_is_taken_back()
+    {
+        (_job, _fails) = ((End.Killed, true, 25), () => HasChange);
+        Release();
+        Assert.Contains("Export", _hub.State.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_correction_does_not_wait_for_the_next_run_and_says_so()
     {
         (_job.Minutes, _fails) = (25, () => HasChange);

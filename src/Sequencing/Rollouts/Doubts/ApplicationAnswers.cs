@@ -56,6 +56,11 @@ internal sealed class ApplicationAnswers
     /// <summary>The requests of all named operations with the change.</summary>
     public RequestCount All => _all.WithChange.All;
 
+    /// <summary>True if an operation turned most of its callers away before the change, and is not known to do so still.</summary>
+    /// <param name="minutes">For which requests have been counted with the change.</param>
+    public bool WasRepaired(double minutes) => _operations.Values.Any(one => one.Pace.Lately > Math.Max(one.Pace.Successes, MinRefusals)
+        && 2 * (one.WithChange.All.Total - one.WithChange.All.Successes()) <= one.Pace.Lately * minutes);
+
     /// <summary>True if most of the latest requests of an operation have succeeded.</summary>
     public bool HasRecovered(string operation, BakeTimes times)
     {

@@ -27,7 +27,7 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
 
     public string Name => name;
 
-    /// <summary>True for a short job. The baseline decides that, because a server that crashes again and again looks the same.</summary>
+    /// <summary>True for a short job. A server that crashes again and again looks the same, but has not ended cleanly before.</summary>
     public bool IsJob { get; private set; }
 
     public int Running { get; private set; }
@@ -99,13 +99,19 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
             _hasStartedWithChange |= group.StartRevision >= step.Revision;
         }
 
-        IsJob = baselines.Any() ? baselines.All(one => one.IsJob) : readers.All(one => one.IsJob);
+        IsJob = (baselines.Any() && baselines.All(one => one.IsJob))
+            || readers.All(one => one.IsJob && (one.CleanEndAge is not null || !baselines.Any()));
         foreach (var (group, trouble) in readers.SelectMany(group => group.Troubles, (group, trouble) => (group, trouble)))
         {
             var excused = trouble.Causes.Min(cause => old.GetValueOrDefault(cause));
             if (!IsJob || !trouble.HasEnded)
             {
                 Add(trouble, excused, isKept);
+            }
+            else if (trouble.Kind == TroubleKind.Lost && group.CleanEndAge < trouble.Ages[0] && trouble.Ages.Count(IsWithChange) == 1)
+            {
+                // One lost run is like a lost instance that was replaced.
+                continue;
             }
             else if (excused == 0 || FailedRunsInARow(group, trouble) >= Math.Max(MinFailedRuns, excused + 1))
             {
@@ -136,8 +142,10 @@ internal sealed class ApplicationFinding(string name, RolloutPlan plan, RegionEv
     /// <summary>Null if no instance is affected, as after a start that has not ended.</summary>
     public FailedReaders? DescribeAffected() => Affected > 0 ? new(name, Affected, Size, _example, region.Region) : null;
 
+    private bool IsWithChange(TimeSpan age) => region.Before(age) >= step.Began;
+
     private int FailedRunsInARow(ApplicationReaders job, ReaderTrouble trouble) =>
-        trouble.Ages.Count(age => region.Before(age) >= step.Began && age < (job.CleanEndAge ?? TimeSpan.MaxValue));
+        trouble.Ages.Count(age => IsWithChange(age) && age < (job.CleanEndAge ?? TimeSpan.MaxValue));
 
     /// <param name="excused">How many instances had this problem before the change.</param>
     private void Add(ReaderTrouble trouble, int excused, bool isKept)

@@ -101,22 +101,21 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
                 continue;
             }
 
-            var unknown = new ApplicationBaseline(ring, application, _prefixes.GetValueOrDefault(application, []), [])
-            {
-                IsJob = findings[application].Any(one => one.IsJob),
-            };
+            var unknown = new ApplicationBaseline(ring, application, _prefixes.GetValueOrDefault(application, []), []);
+            var isJob = findings[application].Any(one => one.IsJob);
             foreach (var baseline in _baselines[application].DefaultIfEmpty(unknown))
             {
                 // Without the instances that have shut down cleanly.
                 var running = baseline.Running.ToDictionary(
                     pair => pair.Key,
-                    pair =>
-                        Math.Min(pair.Value, _regions.GetValueOrDefault(pair.Key)?.Expected.GetValueOrDefault(application) ?? pair.Value));
+                    pair => isJob ? 0
+                        : Math.Min(pair.Value, _regions.GetValueOrDefault(pair.Key)?.Expected.GetValueOrDefault(application) ?? pair.Value));
                 if (running.Values.Any(count => count > 0) || findings[application].Any(one => one.IsTroubled || one.IsStarting))
                 {
                     yield return baseline with
                     {
                         IsKept = true, Since = baseline.Since ?? _step.Began, Running = running, Paces = null, Exceptions = null,
+                        IsJob = isJob || baseline.IsJob,
                     };
                 }
             }
@@ -213,7 +212,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         $"{(application.Length == 0 ? "a reader" : $"an instance of {application}")} in ring {ring} to report again";
 
     private static bool IsGone(IEnumerable<ApplicationFinding> application) =>
-        application.All(one => one is { Running: 0, IsJob: false }) && application.Any(one => one.LostAt is not null);
+        application.All(one => one.Running == 0) && application.Any(one => one.LostAt is not null);
 
     private static bool IsGiven(string? text) => text is not null;
 }

@@ -108,7 +108,7 @@ internal sealed class RingCensus(string name)
         {
             var regions = group.GroupBy(one => one.Region, one => one.Readers).ToList();
             var isJob = group.All(one => one.Readers.IsJob);
-            var problems = regions.Select(all => (all.Key, Causes: OldProblems.Of(all, _known[all.Key], facts.State.IntervenedAt, isJob)))
+            var problems = regions.Select(all => (all.Key, Causes: OldProblems.Of(all, _known[all.Key], facts.State, isJob)))
                 .Where(one => one.Causes.Count > 0).ToDictionary(one => one.Key, one => one.Causes);
             var running = regions.ToDictionary(all => all.Key, all => isJob ? 0 : all.Sum(one => one.Running));
             var baseline = new ApplicationBaseline(ring, group.Key.Name, group.First().Readers.Prefixes, running)

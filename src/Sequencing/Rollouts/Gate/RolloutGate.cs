@@ -46,6 +46,15 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     /// <summary>True if the ring that bakes has had requests, but all of them have got a client error.</summary>
     public bool HasOnlyClientErrors => _rings[^1].Requests.HasOnlyClientErrors;
 
+    /// <summary>True if the change may have ended refusals or failures in the ring that bakes.</summary>
+    public bool IsRepair => _rings[^1].Requests.WereRepaired;
+
+    /// <summary>True for a change that goes back. An exception of the earlier values seems new, so a person decides about it.</summary>
+    public bool GoesBack { get; init; }
+
+    /// <summary>True if a new kind of exception keeps coming, and no person has accepted it.</summary>
+    public bool HasNewException => Findings.Any(one => one.IsBinding);
+
     /// <summary>Of the ring that bakes.</summary>
     public IEnumerable<RolloutDoubt> UntestedJobs => _rings[^1].UntestedJobs.Select(job => new RolloutDoubt(
         state.Ring, DoubtKind.Unused, $"the job {job}, which failed with an earlier change, has not run in ring {state.Ring}"));
@@ -87,7 +96,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
             return (Outcome.Abort, failed.Failure);
         }
 
-        if (Findings.FirstOrDefault(one => one.IsBinding || (one.HasLasted && state.Plan!.IsStrict == true)) is { } collapse)
+        if (Findings.FirstOrDefault(one => (one.IsBinding && !GoesBack) || (one.HasLasted && state.Plan!.IsStrict == true)) is { } collapse)
         {
             return (Outcome.Collapse, collapse.Doubt.Text);
         }

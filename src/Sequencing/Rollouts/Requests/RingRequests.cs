@@ -72,6 +72,8 @@ internal sealed class RingRequests
     /// <summary>The evidence of harm that the failure rates do not show.</summary>
     public IReadOnlyList<AnswerFinding> Findings => _findings;
 
+    public bool WereRepaired => _answers.Values.Any(one => one.WasRepaired(_times?.Minutes ?? 0));
+
     public bool IsHurt(string application) => _findings.Exists(one => one.Doubt.Application == application)
         || _judges.Any(pair => pair.Key.Application == application && pair.Value.Verdict > OperationVerdict.Usual);
 

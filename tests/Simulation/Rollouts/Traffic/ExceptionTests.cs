@@ -51,6 +51,15 @@ public sealed class ExceptionTests
     }
 
     [Fact]
+    public void A_revert_to_a_value_with_an_exception_stays_in_its_ring_until_a_person_decides()
+    {
+        var run = Run(Shop(at => at.HasChange ? 0 : 2)).Pass(TimeSpan.FromMinutes(70)).Revert();
+        Assert.True(run.State is { AwaitsDecision: true, Ring: 1 }, run.State.Reason ?? run.State.Waiting);
+
+        Assert.False(run.Order(RolloutDecisions.Accept(run.State)).Pass(TimeSpan.FromMinutes(5)).HasArrived);
+    }
+
+    [Fact]
     public void A_person_accepts_only_the_exceptions_that_the_hold_shows()
     {
         var scenario = Shop(at => at.HasChange ? 2 : 0);
