@@ -327,7 +327,7 @@ public sealed class ServedPageTests(CompanySite company, Browser browser) : ICla
         await Live.LevelAsync(region, Stop);
         await company.QsAsync($"replication pause --region {region}");
         await Eventually.TrueAsync(
-            async () => await company.Cluster.RunAsync($"put ticks now {Guid.NewGuid()}") is not null && Live[region].Status.LagRevisions > 0, "a lag", Stop);
+            async () => await company.Cluster.RunAsync($"put ticks now {Path.GetRandomFileName()}") is not null && Live[region].Status.LagRevisions > 0, "a lag", Stop);
     }
 
     private async Task ResumeAsync()
