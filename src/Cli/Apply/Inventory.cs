@@ -49,7 +49,8 @@ internal sealed class Inventory
         {
             var mark = stored.Entries.TryGetValue(key, out var entry) ? ApplyMark.Read(entry.Metadata.Span) : null;
             var before = Find(key, mark, claim.Owner);
-            var after = steps.GetValueOrDefault(key) switch
+            var step = steps.GetValueOrDefault(key);
+            var after = step switch
             {
                 { IsWrite: true, Value: var value } => new(value is null ? 0 : AppliedKey.ValueOf(ApplyMark.HashOf(value)), claim.Input),
 
@@ -58,8 +59,20 @@ internal sealed class Inventory
                 { Action: ApplyAction.Drift, Value: null } => new(0, claim.Input),
                 { Action: ApplyAction.Drift } or null when desired.Values.ContainsKey(key) =>
                     new(AppliedKey.ValueOf(mark!.Value.Hash), claim.Input),
+
+                // The files have given up a key that another input has too.
+                null when before is { Input: var own } && claim.Has(own) && mark is { Input: { } input } && !claim.Has(input) =>
+                    new(AppliedKey.ValueOf(mark.Value.Hash), input),
                 _ => before,
             };
+
+            // This input agrees with what a person has made of another input's value. For that input it stays drift.
+            if (step is null or { Action: ApplyAction.Mark } && before is { IsRemoved: false } other && !claim.Has(other.Input)
+                && after?.Value != other.Value)
+            {
+                after = other;
+            }
+
             var hash = HashOf(key);
             seen.Add(hash);
             if (after != (_items.TryGetValue(hash, out var listed) ? listed : null))

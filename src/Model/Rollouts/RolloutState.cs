@@ -171,8 +171,8 @@ internal sealed record LogPeriod(long Start, long End);
 
 /// <summary>The values that a rollout has replaced in the stable copy.</summary>
 /// <param name="At">The log time, in milliseconds, at which it passed its last ring.</param>
-/// <param name="Digests">One for each key with its former value, or one for all keys of a large change.</param>
-internal sealed record ReplacedValues(long At, int[] Digests);
+/// <param name="Digest">Of all its keys with their former values.</param>
+internal sealed record ReplacedValues(long At, int Digest);
 
 /// <summary>Keys that go to all rings at once.</summary>
 /// <param name="Began">The last revision before any of them was copied.</param>

@@ -21,17 +21,17 @@ internal sealed class ExceptionHistory
     private readonly Dictionary<string, (OperationHistory History, double ThrownAt)> _kinds = [];
     private readonly OperationHistory _reports = new();
 
-    /// <summary>The builds that have run without a change, the newest last.</summary>
-    private readonly List<string> _builds = [];
+    /// <summary>The newest last, each with the change during which it has replaced another build, or 0.</summary>
+    private readonly List<(string Name, long DeployedWith)> _builds = [];
 
     public IEnumerable<OperationHistory> All => _kinds.Values.Select(one => one.History).Append(_reports);
 
     public void Add(ThrownExceptions thrown, double now, CountedTime time)
     {
         var build = ReportCheck.Clean(thrown.Build, ReaderReport.MaxIdLength);
-        if (!time.HasChange && !_builds.Contains(build))
+        if (!_builds.Exists(one => one.Name == build))
         {
-            _builds.Add(build);
+            _builds.Add((build, _builds.Count == 0 ? 0 : time.Change));
             _builds.RemoveRange(0, Math.Max(0, _builds.Count - MaxBuilds));
         }
 
@@ -48,7 +48,7 @@ internal sealed class ExceptionHistory
         }
 
         // Code that was deployed during a bake has kinds of its own. They are usual for the next change, but say nothing about this one.
-        var isEvidence = _builds.Count == 0 || _builds.Contains(build);
+        var isEvidence = !time.HasChange || !_builds.Contains((build, time.Change));
         _reports.Add(now, new(1, 0), time, isEvidence);
         foreach (var (name, kind) in _kinds)
         {

@@ -4,52 +4,35 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// Recognizes a change by its keys and values: one whose collapse a person has accepted, and one that goes back to values that were
-/// served before. A digest has only 16 bits of each value, as <see cref="ContentHash.Shorten"/> requires.
+/// Recognizes a change by its keys and values: one whose collapse a person has accepted, and one that undoes recent rollouts as a whole.
+/// A digest has only 16 bits of each value, as <see cref="ContentHash.Shorten"/> requires.
 /// </summary>
 internal static class ChangeDigests
 {
-    /// <summary>Of one rollout, and of all that the state keeps. Every node gets each write of the state.</summary>
-    private const int MaxKeys = 100, MaxDigests = 300;
+    /// <summary>Every node gets each write of the state.</summary>
+    private const int MaxRollouts = 20;
 
-    /// <summary>After this time, the deletion of a key is more likely a mistake than the undo of its creation.</summary>
-    private const long UndoMilliseconds = 24 * 3_600_000;
+    /// <summary>It covers a weekend. Later, the deletion of a key is more likely a mistake than the undo of its creation.</summary>
+    private const long UndoMilliseconds = 72 * 3_600_000;
 
     /// <summary>The digest of some keys with their values in one copy.</summary>
     public static int Of(IStagedCopies copies, string copy, IEnumerable<Key> keys) =>
-        keys.Aggregate(0, (digest, key) => digest ^ Of(copies, copy, key));
+        keys.Aggregate(0, (digest, key) => digest ^ (int)XxHash32.HashToUInt32(key.Span, ContentHash.Shorten(copies.HashOf(copy, key))));
 
-    /// <summary>True if all these keys have values in a copy that the last rollout, or one of the last day, has replaced.</summary>
-    public static bool WereServed(RolloutFacts facts, string copy, IReadOnlyList<Key> keys)
+    /// <summary>True if a change undoes one recent rollout, or the latest few of which no two have the same key.</summary>
+    public static bool IsUndo(RolloutFacts facts, int digest)
     {
-        var served = Recent(facts).SelectMany(one => one.Digests).ToHashSet();
-        return served.Count > 0
-            && (keys.All(key => served.Contains(Of(facts.Copies, copy, key))) || served.Contains(Of(facts.Copies, copy, keys)));
+        var latest = 0;
+        return Recent(facts).Any(one => one.Digest == digest || (latest ^= one.Digest) == digest);
     }
 
-    /// <summary><see cref="RolloutState.Replaced"/> after a rollout that replaces these keys of the stable copy.</summary>
-    public static List<ReplacedValues> Remember(RolloutFacts facts, string stable, IReadOnlyList<Key> keys)
-    {
-        int[] digests = keys.Count > MaxKeys ? [Of(facts.Copies, stable, keys)] : [.. keys.Select(key => Of(facts.Copies, stable, key))];
-        var count = 0;
-        return
-        [
-            .. Recent(facts).Prepend(new(facts.Now, digests)).Where(one => one.Digests.Length > 0)
-                .TakeWhile(one => (count += one.Digests.Length) <= MaxDigests),
-        ];
-    }
+    /// <summary><see cref="RolloutState.Replaced"/> after a rollout that replaces good values.</summary>
+    public static List<ReplacedValues> Remember(RolloutFacts facts, int digest) => [new(facts.Now, digest), .. Recent(facts).Take(MaxRollouts - 1)];
 
-    /// <summary><see cref="RolloutState.Replaced"/> without the values that these keys have in the stable copy.</summary>
-    public static List<ReplacedValues>? Forget(RolloutFacts facts, string stable, IReadOnlyList<Key> keys)
-    {
-        var withdrawn = keys.Select(key => Of(facts.Copies, stable, key)).Append(Of(facts.Copies, stable, keys)).ToHashSet();
-        return facts.State.Replaced?.Select(one => one with { Digests = [.. one.Digests.Except(withdrawn)] })
-            .Where(one => one.Digests.Length > 0).ToList();
-    }
+    /// <summary><see cref="RolloutState.Replaced"/> after a person has withdrawn values.</summary>
+    public static List<ReplacedValues>? Forget(RolloutFacts facts, int digest) =>
+        Recent(facts).Where(one => one.Digest != digest).ToList() is [_, ..] rest ? rest : null;
 
     private static IEnumerable<ReplacedValues> Recent(RolloutFacts facts) =>
-        facts.State.Replaced?.Where((one, i) => i == 0 || facts.Now - one.At < UndoMilliseconds) ?? [];
-
-    private static int Of(IStagedCopies copies, string copy, Key key) =>
-        (int)XxHash32.HashToUInt32(key.Span, ContentHash.Shorten(copies.HashOf(copy, key)));
+        facts.State.Replaced?.Where(one => facts.Now - one.At < UndoMilliseconds) ?? [];
 }

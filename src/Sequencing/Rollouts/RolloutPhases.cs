@@ -85,7 +85,7 @@ internal static class RolloutPhases
             (RolloutPhase.Copying, _) when result.IsUnchanged => WithSource(resting, result) with
             {
                 // A write that changes nothing must not hide the doubts of the last change. A revert is a result of its own.
-                Finished = result.Source.Revision, FailedStarts = [],
+                Finished = result.Source.Revision, FailedStarts = [], AcceptedDigest = null,
                 FinishedDoubts = state.Source > state.Finished ? null : state.FinishedDoubts,
                 WasDropped = state.WasDropped || state.Source > state.Finished,
             },

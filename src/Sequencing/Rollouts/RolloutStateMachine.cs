@@ -161,7 +161,7 @@ internal sealed class RolloutStateMachine(string name)
             OrderKind.Push => state with
             {
                 Push = new(order.Keys!, facts.Revision), IntervenedAt = facts.Now,
-                Replaced = ChangeDigests.Forget(facts, name, [.. order.Keys!.Select(one => Key.From(one.Key))]),
+                Replaced = ChangeDigests.Forget(facts, ChangeDigests.Of(facts.Copies, name, order.Keys!.Select(one => Key.From(one.Key)))),
             },
             _ => state,
         };

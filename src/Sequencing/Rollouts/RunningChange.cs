@@ -26,12 +26,12 @@ internal sealed class RunningChange
     {
         (_name, First, _compared) = (name, facts.State.Steps[0], (facts.State.NextSequence, facts.State.Order, 0));
         _keys = [.. facts.Copies.Compare(RolloutNames.Ring(name, 1), name, MaxKeys)];
-        GoesBack = ChangeDigests.WereServed(facts, RolloutNames.Ring(name, 1), _keys);
+        GoesBack = facts.State.Replaced is not null && ChangeDigests.IsUndo(facts, DigestOf(facts.Copies));
     }
 
     public RingStep First { get; }
 
-    /// <summary>True if it only restores values that were served before, as an undo or a revert does.</summary>
+    /// <summary>True if it undoes recent rollouts as a whole, as an undo or a revert does.</summary>
     public bool GoesBack { get; }
 
     /// <summary>Of the keys that writers have changed again, as of the last <see cref="IsCorrected"/>.</summary>
@@ -49,14 +49,15 @@ internal sealed class RunningChange
 
     /// <summary>
     /// To be called before the stable copy gets the change. The values that an undo or a repair replaces are withdrawn, so their
-    /// return is judged as a new change. A new page looks like a repair to the callers that came too early, so its key may still go.
+    /// return is judged as a new change. A new page looks like a repair to the callers that came too early, so its keys may still go.
     /// </summary>
     public IReadOnlyList<ReplacedValues>? Remember(RolloutFacts facts)
     {
-        var isGood = Baking(facts.Copies)
-            .ToLookup(key => !GoesBack && (!facts.State.IsRepair || facts.Copies.HashOf(_name, key) == ContentHash.Absent));
-        var rest = facts.State with { Replaced = ChangeDigests.Forget(facts, _name, [.. isGood[false]]) };
-        return ChangeDigests.Remember(facts with { State = rest }, _name, [.. isGood[true]]);
+        var keys = Baking(facts.Copies).ToList();
+        var replaced = ChangeDigests.Of(facts.Copies, _name, keys);
+        return !GoesBack && (!facts.State.IsRepair || keys.TrueForAll(key => facts.Copies.HashOf(_name, key) == ContentHash.Absent))
+            ? ChangeDigests.Remember(facts, replaced)
+            : ChangeDigests.Forget(facts, replaced);
     }
 
     public bool Has(Key key) => _keys.BinarySearch(key) >= 0;

@@ -34,6 +34,31 @@ public sealed class InventoryTests(LiveNode node, IssuerCluster secured) : Keysp
         await QsAsync($"plan KS {Keys} --check");
     }
 
+    [Theory]
+    [InlineData("rollout discard KS")]
+    [InlineData("put KS.next price 10")]
+    public async Task Withdrawn_value_stays_drift_for_its_input_although_another_input_agrees(string withdrawal)
+    {
+        const string Base = "~/base --format env", Own = "~/own --format env";
+        Write("base", "price=10\nbanner=a\n");
+        Write("own", "limit=1\n");
+        await QsAsync($"apply KS {Base}");
+        await QsAsync($"apply KS {Own}");
+        await StageAsync();
+        Write("own", "limit=1\nprice=1\n");
+        await QsAsync($"apply KS.next {Own}");
+        await QsAsync(withdrawal);
+
+        await QsAsync($"apply KS.next {Base}");
+        await QsAsync($"apply KS.next {Own}", ExitCodes.ConditionFailed);
+
+        Write("own", "limit=1\n");
+        await QsAsync($"apply KS.next {Own}");
+        Write("base", "price=11\nbanner=a\n");
+        await QsAsync($"apply KS.next {Base}");
+        Assert.Equal("banner=a limit=1 price=11", await KeysAsync(".next"));
+    }
+
     [Fact]
     public async Task Own_deletions_are_not_drift_and_an_ordinary_run_takes_one_revision_or_none()
     {

@@ -18,6 +18,8 @@ public sealed class ApprovalTests
     private readonly FleetHub _hub = new(ImmutableDictionary<string, int>.Empty.Add(Key, 1).Add(Switch, 1));
     private long _now = 1_000_000;
 
+    private bool GoesBack => new Sequencing.RunningChange(FleetHub.Name, new(_hub.State, _now, "", 0, _hub)).GoesBack;
+
     [Fact]
     public void Each_change_waits_for_one_approval_however_long_that_takes()
     {
@@ -67,8 +69,29 @@ public sealed class ApprovalTests
         Pass(minutes: 4);
         _hub.Write(Key, 1);
         Pass(minutes: 0.5);
-        var change = new Sequencing.RunningChange(FleetHub.Name, new(_hub.State, _now, "", 0, _hub));
-        Assert.Equal(!isPushed, change.GoesBack);
+        Assert.Equal(!isPushed, GoesBack);
+    }
+
+    [Theory]
+    [InlineData("a b c", 71, true)]
+    [InlineData("a b c", 73, false)]
+    [InlineData("a b", 1, true)]
+    [InlineData("c", 1, true)]
+    [InlineData("a", 1, false)]
+    [InlineData("a c", 1, false)]
+    public void A_change_goes_back_only_if_it_undoes_whole_and_recent_rollouts(string deleted, int hours, bool goesBack)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        foreach (var created in (string[][])[["a", "b"], ["c"]])
+        {
+            Array.ForEach(created, key => _hub.Write(key, 1));
+            Pass(minutes: 4);
+        }
+
+        _now += hours * 3_600_000L;
+        Array.ForEach(deleted.Split(' '), key => _hub.Write(key, 0));
+        Pass(minutes: 0.5);
+        Assert.Equal(goesBack, GoesBack);
     }
 
     [Fact]

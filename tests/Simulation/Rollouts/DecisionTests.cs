@@ -92,7 +92,6 @@ public sealed class DecisionTests
     [InlineData(5, 0, false)]
     [InlineData(0.05, 0, false)]
     [InlineData(5, 2, true)]
-    [InlineData(5, 25, false)]
     public void The_undo_of_a_release_passes_although_its_new_page_gets_404(double perSecond, int hours, bool hasLaterRelease)
     {
         var run = Start(at => new(at.Seconds < 60 || (at.Region == 2 && at.Seconds < 400) ? 0 : perSecond) { ClientErrors = at.HasChange ? 0 : 1 }, 30);
@@ -105,11 +104,12 @@ public sealed class DecisionTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_value_that_a_repair_has_replaced_is_stopped_for_its_collapse_again(bool isSkipped)
+    [InlineData(false, 600)]
+    [InlineData(true, 600)]
+    [InlineData(false, 25)]
+    public void A_value_that_a_repair_has_replaced_is_stopped_for_its_collapse_again(bool isSkipped, int secondsOfIncident)
     {
-        var run = Start(at => new(5) { ClientErrors = at.HasChange ? 0 : 1 }, minutes: 0.2);
+        var run = Start(at => new(5) { ClientErrors = at is { HasChange: false, Region: 1 } && at.Seconds > -secondsOfIncident ? 1 : 0 }, 0.2);
         _ = isSkipped ? run.Order(RolloutDecisions.Skip(run.State)).Order(RolloutDecisions.Skip(run.State)) : run;
         Assert.True(run.Pass(TimeSpan.FromMinutes(20)).HasArrived);
 

@@ -56,9 +56,9 @@ internal sealed class ApplicationAnswers
     /// <summary>The requests of all named operations with the change.</summary>
     public RequestCount All => _all.WithChange.All;
 
-    /// <summary>True if an operation turned most of its callers away before the change, and is not known to do so still.</summary>
+    /// <summary>True if an operation turned callers away before the change, and is not known to do so at least half as often with it.</summary>
     /// <param name="minutes">For which requests have been counted with the change.</param>
-    public bool WasRepaired(double minutes) => _operations.Values.Any(one => one.Pace.Lately > Math.Max(one.Pace.Successes, MinRefusals)
+    public bool WasRepaired(double minutes) => _operations.Values.Any(one => one.Pace.Lately > MinRefusals
         && 2 * (one.WithChange.All.Total - one.WithChange.All.Successes()) <= one.Pace.Lately * minutes);
 
     /// <summary>True if most of the latest requests of an operation have succeeded.</summary>
