@@ -72,6 +72,12 @@ internal static class DecisionCommands
 
     private static async Task<int> SendAsync(Invocation run, string name, RolloutState state, Decision decision, long? seen)
     {
+        if (state.Phase == RolloutPhase.Idle)
+        {
+            // The hub rejects it, and first tells a caller without the right to steer about that.
+            return await RolloutCommands.OrderAsync(run, name, decision.Order);
+        }
+
         // The order would be sent after the copy, for a step that the person has not seen.
         var refusal = state.Phase is RolloutPhase.Copying or RolloutPhase.Finishing or RolloutPhase.Aborting
             ? $"Nothing was changed, because the hub is busy: {RolloutWords.Describe(state)}. See 'qs rollout status {name}'."

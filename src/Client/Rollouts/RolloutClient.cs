@@ -85,7 +85,8 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         {
             if (sent is null)
             {
-                if (state.IsSettled && RolloutDecisions.RefusalOf(name, state, order) is { } refusal)
+                if (state is { Push: null, Phase: RolloutPhase.Baking or RolloutPhase.Held }
+                    && RolloutDecisions.RefusalOf(name, state, order) is { } refusal)
                 {
                     return state with { Refusal = refusal };
                 }
