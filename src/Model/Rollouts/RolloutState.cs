@@ -247,7 +247,7 @@ internal sealed record RolloutState
     /// <summary>Of the latest rollouts that have passed all rings, the newest first. Null if there is none.</summary>
     public IReadOnlyList<ReplacedValues>? Replaced { get; init; }
 
-    /// <summary>True if the running change has ended refusals or failures in a ring, so that the values before it were not good.</summary>
+    /// <summary>True if the running change may be the repair of an incident, so that the values before it may not be good.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRepair { get; init; }
 

@@ -15,6 +15,12 @@ internal static class ChangeDigests
     /// <summary>It covers a weekend. Later, the deletion of a key is more likely a mistake than the undo of its creation.</summary>
     private const long UndoMilliseconds = 72 * 3_600_000;
 
+    private const long IncidentMilliseconds = 3_600_000;
+
+    /// <summary>True soon after a push or an undo. A kill switch may then hide that the values of other keys are bad.</summary>
+    public static bool FollowsIntervention(RolloutFacts facts) =>
+        facts.State.IntervenedAt > 0 && facts.Now - facts.State.IntervenedAt < IncidentMilliseconds;
+
     /// <summary>The digest of some keys with their values in one copy.</summary>
     public static int Of(IStagedCopies copies, string copy, IEnumerable<Key> keys) =>
         keys.Aggregate(0, (digest, key) => digest ^ (int)XxHash32.HashToUInt32(key.Span, ContentHash.Shorten(copies.HashOf(copy, key))));

@@ -332,7 +332,7 @@ internal sealed class RolloutStateMachine(string name)
         }
 
         var doubts = ring == 1 ? null : PassDoubts(facts, hasRequests: withoutRequests?.Contains(state.Ring) != true);
-        var isRepair = ring > 1 && (state.IsRepair || GateOf(facts).IsRepair);
+        var isRepair = ring == 1 ? ChangeDigests.FollowsIntervention(facts) : state.IsRepair || GateOf(facts).IsRepair;
         state = state with { Operations = null, RingsWithoutRequests = withoutRequests, Doubts = doubts, IsRepair = isRepair };
         if (ring > state.Plan!.Rings.Count)
         {
@@ -392,6 +392,9 @@ internal sealed class RolloutStateMachine(string name)
         return state with
         {
             Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null, AcceptedDigest = null,
+            Replaced = state is { Steps: [{ Revision: > 0 }, ..], Replaced: not null }
+                ? ChangeDigests.Forget(facts, ChangeOf(facts).DigestOf(facts.Copies))
+                : state.Replaced,
             TakenBack = reason is null ? state.TakenBack : OldProblems.AddTakenBack(state, facts.Now),
             Baselines = [.. kept.TakeWhile(one => (bytes += one.SizeBytes()) <= MaxKeptBytes)],
             FailedStarts = gate?.FailedStarts ?? state.FailedStarts,

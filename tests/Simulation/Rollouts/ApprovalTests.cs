@@ -72,6 +72,39 @@ public sealed class ApprovalTests
         Assert.Equal(!isPushed, GoesBack);
     }
 
+    [Fact]
+    public void A_value_does_not_go_back_after_its_return_was_aborted()
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        _hub.Write(Key, 2);
+        Pass(minutes: 4);
+        _hub.Write(Key, 1);
+        Pass(minutes: 0.5);
+        Assert.True(GoesBack);
+
+        Order(new(OrderKind.Abort));
+        Order(new(OrderKind.Resume));
+        Pass(minutes: 0.5);
+        Assert.Equal((1, false), (Values(Key).Ring1, GoesBack));
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(70, true)]
+    public void A_value_that_was_fixed_soon_after_a_kill_switch_does_not_go_back(int minutes, bool goesBack)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        _hub.Write(Switch, 2);
+        Order(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), _hub.Store.Revision)] });
+        Pass(minutes);
+        _hub.Write(Key, 2);
+        Pass(minutes: 4);
+
+        _hub.Write(Key, 1);
+        Pass(minutes: 0.5);
+        Assert.Equal(goesBack, GoesBack);
+    }
+
     [Theory]
     [InlineData("a b c", 71, true)]
     [InlineData("a b c", 73, false)]
