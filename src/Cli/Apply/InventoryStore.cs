@@ -149,7 +149,7 @@ internal sealed class InventoryStore(IKeyspace keyspace, ApplyRequest request)
             throw new QuicksilverException(
                 QuicksilverErrorCode.InvalidRequest,
                 $"The inventory of owner '{request.Owner}' cannot be read, so drift is unknown. {e.Message} Nothing was changed. "
-                + "Use the qs that applied the keys last, or add --overwrite-drift to let the files win.");
+                + "Use the version that applied the keys last, or add --overwrite-drift to let the files win.");
         }
     }
 }
