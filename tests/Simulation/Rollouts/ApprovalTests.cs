@@ -57,7 +57,7 @@ public sealed class ApprovalTests
         foreach (var value in (int[])[2, 1])
         {
             _hub.Write(Key, value);
-            Pass(minutes: 4);
+            Pass(minutes: 70);
         }
 
         _hub.Write(Key, 2);
