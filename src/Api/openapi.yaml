@@ -362,14 +362,11 @@ paths:
                   description: >-
                     By the name of an operation: its requests, failed requests and client errors that no earlier report has carried.
                     Its redirects may follow after a response with countRedirects
-                build:
-                  type: string
-                  description: After a response with listExceptions, a text that is the same for all instances with the same code
                 exceptions:
                   type: array
                   maxItems: 16
                   items: { type: string }
-                  description: The kinds of exceptions that were thrown since the last report. They count only together with build
+                  description: After a response with listExceptions, the kinds of exceptions that were thrown since the last report, even if there are none
                 unused:
                   type: object
                   maxProperties: 8
@@ -390,7 +387,7 @@ paths:
                   reload: { type: boolean, description: "True if the name now stands for another ring, so that the reader should load it again" }
                   countRequests: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses its counts of requests" }
                   countOperations: { type: boolean, description: "Present if the keyspace is staged, so that a rollout uses the field operations" }
-                  listExceptions: { type: boolean, description: "Present if the keyspace is staged, so that a rollout uses the fields build and exceptions" }
+                  listExceptions: { type: boolean, description: "Present if the keyspace is staged, so that a rollout uses the field exceptions" }
                   listUnused: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses the field unused" }
                   countRedirects: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses counts of redirects" }
         default: { $ref: "#/components/responses/Problem" }

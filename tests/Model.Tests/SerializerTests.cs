@@ -150,7 +150,7 @@ public sealed class SerializerTests : IDisposable
         {
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
             RecentRequests = new(5, 1), Unused = [new("sale", 7)], Reasons = ReaderReasons.FailingChecks,
-            Exceptions = new("build", []),
+            Exceptions = ["FormatException in Cart.Add"],
         },
         new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
         Reader with { Reasons = ReaderReasons.Other | ReaderReasons.CatchingUp },
@@ -162,7 +162,7 @@ public sealed class SerializerTests : IDisposable
         {
             Pace = new() { Successes = 6 }, Exceptions = [new("FormatException in Cart.Add", new(9, 2), new(5, 1), default)],
         },
-        new ThrownExceptions("build", ["FormatException in Cart.Add"]), Application with { IsJob = true, CleanEndAge = TimeSpan.FromSeconds(3) },
+        Application with { IsJob = true, CleanEndAge = TimeSpan.FromSeconds(3) },
         new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1, 3),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true, Kind = ProblemKind.Lagging, Subject = "shop" },
         default(NodeSample) with { LagRevisions = 1 },

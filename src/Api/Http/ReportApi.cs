@@ -115,7 +115,7 @@ internal static class ReportApi
             var id = fields.Text("id") ?? "";
             var cursor = Parameters.ReadCursor(fields.Text("cursor"))
                 ?? throw new BadRequestException("The body has no cursor. Send the one of the last event of the watch.");
-            string[] exceptions = [.. fields.Texts("exceptions", ExceptionFigures.MaxKinds)];
+            string[] exceptions = [.. fields.Texts("exceptions", ExceptionListener.MaxKinds)];
             var report = new ReaderReport(
                 id, fields.Text("name") ?? id, cursor, fields.Flag("healthy"), fields.Text("problem") ?? "", fields.Flag("shutdown"))
             {
@@ -126,7 +126,7 @@ internal static class ReportApi
                 RecentRequests = new(fields.Count("recentRequests"), fields.Count("recentFailedRequests")),
                 Operations = fields.Take("operations") is { } operations ? ReadOperations(operations) : null,
                 Unused = fields.Take("unused") is { } unused ? ReadUnused(unused) : null,
-                Exceptions = fields.Text("build") is { } build ? new(build, exceptions) : null,
+                Exceptions = json.RootElement.TryGetProperty("exceptions", out _) ? exceptions : null,
             };
             fields.ThrowIfUnknown();
             return report;

@@ -89,7 +89,7 @@ internal static class Wire
         FailedRequests = report.Requests.Failed, RecentRequests = report.Requests.Recent, RecentFailedRequests = report.Requests.RecentFailed,
         Operations = { report.Operations.Select(ToWire) }, Reasons = (uint)report.Reasons,
         Unused = { report.Unused.Select(one => new ReportedUnusedKey { Key = one.Key, DueAt = one.DueAt }) },
-        Exceptions = report.Exceptions is { } thrown ? new() { Build = thrown.Build, Kinds = { thrown.Kinds } } : null,
+        Exceptions = report.Exceptions is { } thrown ? new() { Kinds = { thrown } } : null,
     };
 
     private static ReportedOperation ToWire(OperationFigures one) =>
@@ -106,7 +106,7 @@ internal static class Wire
             RecentRequests = new(report.RecentRequests, report.RecentFailedRequests), Reasons = (ReaderReasons)report.Reasons,
             Operations = [.. report.Operations.Take(RequestCounter.MaxReported).Select(ToCount)],
             Unused = report.Unused.Count == 0 ? null : [.. report.Unused.Select(one => new UnusedKey(one.Key, one.DueAt))],
-            Exceptions = report.Exceptions is { } thrown ? new(thrown.Build, [.. thrown.Kinds]) : null,
+            Exceptions = report.Exceptions is { } thrown ? [.. thrown.Kinds] : null,
         }
         : throw new MalformedDataException("The report has no valid cursor.");
 

@@ -43,7 +43,7 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     public OperationFigures[] Operations { get; init; } = [];
 
     /// <summary>Null while the reader does not count.</summary>
-    public ExceptionFigures? Exceptions { get; init; }
+    public string[]? Exceptions { get; init; }
 
     /// <summary>The newest change first, and then by key, so that all instances list the same keys.</summary>
     public UnusedChange[] Unused { get; init; } = [];

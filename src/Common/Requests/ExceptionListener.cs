@@ -1,16 +1,7 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 
 namespace Quicksilver.Model;
-
-/// <summary>The kinds of exceptions that an instance has thrown since its last report.</summary>
-/// <param name="Build">The same for all instances with the same code.</param>
-internal sealed record ExceptionFigures(string Build, string[] Kinds)
-{
-    /// <summary>How many kinds one report carries.</summary>
-    public const int MaxKinds = 16;
-}
 
 /// <summary>
 /// Keeps a sample of the exceptions that the runtime raises, whoever catches them. The thread that throws only stores a reference. The
@@ -18,12 +9,13 @@ internal sealed record ExceptionFigures(string Build, string[] Kinds)
 /// </summary>
 internal sealed class ExceptionListener : IDisposable
 {
+    /// <summary>How many kinds one report carries.</summary>
+    public const int MaxKinds = 16;
+
     /// <summary>Exceptions are grouped by type and operation, so that a flood in one group does not crowd the others out.</summary>
     private const int Groups = 16;
 
     private const int SamplesOfGroup = 32;
-
-    private static readonly string s_build = $"{Assembly.GetEntryAssembly()?.ManifestModule.ModuleVersionId:N}";
 
     private static WeakReference? s_firstHost;
     private static volatile bool s_hasSeveralHosts;
@@ -50,7 +42,8 @@ internal sealed class ExceptionListener : IDisposable
         return listener;
     }
 
-    public ExceptionFigures Read()
+    /// <summary>The kinds of exceptions that were thrown since the last call.</summary>
+    public string[] Read()
     {
         // Each await throws the same exception again.
         var sample = new HashSet<Exception>(ReferenceEqualityComparer.Instance);
@@ -65,7 +58,7 @@ internal sealed class ExceptionListener : IDisposable
         Array.Clear(_thrown);
         _reads++;
         var kinds = sample.Select(ExceptionKind.Of).OfType<string>().Distinct().OrderBy(kind => HashCode.Combine(kind, _reads));
-        return new(s_build, [.. kinds.Take(ExceptionFigures.MaxKinds)]);
+        return [.. kinds.Take(MaxKinds)];
     }
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnThrown;

@@ -162,7 +162,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
         if (_wantsExceptions && report.Exceptions is { } thrown)
         {
-            (fields["build"], fields["exceptions"]) = (thrown.Build, List(thrown.Kinds));
+            fields["exceptions"] = List(thrown);
         }
 
         if (_wantsDetails && report.Unused.Length > 0)

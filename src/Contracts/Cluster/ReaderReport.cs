@@ -64,5 +64,5 @@ internal sealed record ReaderReport(
     [Id(15)] public ReaderReasons Reasons { get; init; }
 
     /// <summary>Null if the reader does not count exceptions.</summary>
-    [Id(16)] public ThrownExceptions? Exceptions { get; init; }
+    [Id(16)] public string[]? Exceptions { get; init; }
 }

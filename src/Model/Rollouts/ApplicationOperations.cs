@@ -4,11 +4,6 @@ namespace Quicksilver.Model;
 [GenerateSerializer, Immutable, Alias("qs.OperationCount")]
 internal readonly record struct OperationCount([property: Id(0)] string Name, [property: Id(1)] RequestCount Requests);
 
-/// <summary>The kinds of exceptions that an instance has thrown since its last report.</summary>
-/// <param name="Build">The same for all instances with the same code.</param>
-[GenerateSerializer, Immutable, Alias("qs.ThrownExceptions")]
-internal sealed record ThrownExceptions([property: Id(0)] string Build, [property: Id(1)] string[] Kinds);
-
 /// <summary>What nodes have been told of one operation.</summary>
 /// <param name="Counted">All its requests. Only the difference between two of these counts has a meaning.</param>
 /// <param name="Usual">Its requests of the last hour, without the worst outage and without changes that were taken back.</param>

@@ -41,9 +41,6 @@ internal sealed class CountedTime(double began)
     /// <summary>True while the ring has a change whose rollout has not ended.</summary>
     public bool HasChange => _source != 0;
 
-    /// <summary>Identifies that change; 0 if the ring has none.</summary>
-    public long Change => _source;
-
     public IEnumerable<double> Interventions => _interventions;
 
     public double ReportedAt { get; private set; }

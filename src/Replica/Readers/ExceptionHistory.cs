@@ -13,29 +13,17 @@ internal sealed class ExceptionHistory
     /// <summary>Beyond this number, the kind that was thrown longest ago is forgotten. It was too rare to excuse anything.</summary>
     private const int MaxKinds = 100;
 
-    private const int MaxBuilds = 8;
-
     /// <summary>A kind is forgotten when it has not been thrown for this long.</summary>
     private const double KeptSeconds = 3_660;
 
     private readonly Dictionary<string, (OperationHistory History, double ThrownAt)> _kinds = [];
     private readonly OperationHistory _reports = new();
 
-    /// <summary>The newest last, each with the change during which it has replaced another build, or 0.</summary>
-    private readonly List<(string Name, long DeployedWith)> _builds = [];
-
     public IEnumerable<OperationHistory> All => _kinds.Values.Select(one => one.History).Append(_reports);
 
-    public void Add(ThrownExceptions thrown, double now, CountedTime time)
+    public void Add(string[] thrown, double now, CountedTime time)
     {
-        var build = ReportCheck.Clean(thrown.Build, ReaderReport.MaxIdLength);
-        if (!_builds.Exists(one => one.Name == build))
-        {
-            _builds.Add((build, _builds.Count == 0 ? 0 : time.Change));
-            _builds.RemoveRange(0, Math.Max(0, _builds.Count - MaxBuilds));
-        }
-
-        var names = (thrown.Kinds ?? []).Take(ExceptionFigures.MaxKinds).Select(kind => ReportCheck.Clean(kind, ReaderReport.MaxNameLength))
+        var names = thrown.Take(ExceptionListener.MaxKinds).Select(kind => ReportCheck.Clean(kind, ReaderReport.MaxNameLength))
             .Where(name => name.Length > 0).ToList();
         foreach (var name in names)
         {
@@ -47,12 +35,10 @@ internal sealed class ExceptionHistory
             _kinds[name] = (kind.History ?? OperationHistory.WithSuccessesOf(_reports), now);
         }
 
-        // Code that was deployed during a bake has kinds of its own. They are usual for the next change, but say nothing about this one.
-        var isEvidence = !time.HasChange || !_builds.Contains((build, time.Change));
-        _reports.Add(now, new(1, 0), time, isEvidence);
+        _reports.Add(now, new(1, 0), time);
         foreach (var (name, kind) in _kinds)
         {
-            kind.History.Add(now, new(1, names.Contains(name) ? 1 : 0), time, isEvidence);
+            kind.History.Add(now, new(1, names.Contains(name) ? 1 : 0), time);
         }
     }
 

@@ -28,10 +28,9 @@ internal sealed class OperationHistory
         return history;
     }
 
-    /// <param name="isEvidence">False if the requests count only for later baselines.</param>
-    public void Add(double now, RequestCount requests, CountedTime time, bool isEvidence = true)
+    public void Add(double now, RequestCount requests, CountedTime time)
     {
-        _counted += isEvidence ? requests : default;
+        _counted += requests;
         _countedAt = MinuteOf(now);
         if (!time.Counts(now))
         {

@@ -59,7 +59,7 @@ internal sealed class CountedApp : IAsyncDisposable
         }
     }
 
-    public string[] ReadExceptions() => _meter.Exceptions.Read().Kinds;
+    public string[] ReadExceptions() => _meter.Exceptions.Read();
 
     public void ReportForAMinute()
     {

@@ -116,6 +116,16 @@ public sealed class DecisionTests
         Assert.True(run.Revert().State.Rejected?.HasCollapsed);
     }
 
+    [Fact]
+    public void A_scanner_that_has_left_does_not_make_a_release_a_repair()
+    {
+        Route[] routes = [new("GET /", _ => new(1)), new(RequestCounter.Others, at => new(at.IsWithin(-60, 40) ? 5 : 0) { ClientErrors = 1 })];
+
+        var run = new TrafficSimulation(1, _ => new(routes) { Bake = s_bake, History = TimeSpan.FromMinutes(10) }).Run().Pass(s_bake);
+
+        Assert.Single(run.State.Replaced!);
+    }
+
     private static Service Refusing(Moment at) => new(5) { ClientErrors = at.HasChange ? 1 : 0 };
 
     private static TrafficSimulation Start(Func<Moment, Service> page, double minutes) =>

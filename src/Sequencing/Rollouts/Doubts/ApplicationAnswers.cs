@@ -59,6 +59,7 @@ internal sealed class ApplicationAnswers
     /// <summary>True if an operation turned callers away before the change, and is not known to do so at least half as often with it.</summary>
     /// <param name="minutes">For which requests have been counted with the change.</param>
     public bool WasRepaired(double minutes) => _operations.Values.Any(one => one.Pace.Lately > MinRefusals
+        && one.Name != RequestCounter.Others
         && 2 * (one.WithChange.All.Total - one.WithChange.All.Successes()) <= one.Pace.Lately * minutes);
 
     /// <summary>True if most of the latest requests of an operation have succeeded.</summary>

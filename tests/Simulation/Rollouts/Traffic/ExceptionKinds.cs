@@ -29,8 +29,8 @@ internal static class ExceptionKinds
             var from = random.Next(300);
             return at => at.Seconds > from ? 1 : 0;
         }),
-        Deployment("instances throw while they start", isNewBuild: false, at => at.SinceStart < 15 ? 5 : 0),
-        Deployment("a new build has a new steady exception", isNewBuild: true, at => at.SinceStart < at.Seconds ? 1 : 0),
+        Deployment("instances throw while they start", isEverywhere: false, at => at.SinceStart < 15 ? 5 : 0),
+        Deployment("a new build has a new steady exception", isEverywhere: true, at => at.SinceStart < at.Seconds ? 1 : 0),
     ];
 
     /// <summary>Gives a scenario steady, bursty and rare exceptions, and one for each failed request.</summary>
@@ -48,12 +48,12 @@ internal static class ExceptionKinds
     private static TrafficKind Good(string name, Func<Random, Func<Moment, double>> perSecond) => new(name, false, random =>
         TrafficKinds.Shop(random, 0.1, (_, _, usual) => usual) with { Exceptions = [new("FormatException in Shop.Prices", perSecond(random))] });
 
-    private static TrafficKind Deployment(string name, bool isNewBuild, Func<Moment, double> perSecond) => new(name, false, random =>
+    private static TrafficKind Deployment(string name, bool isEverywhere, Func<Moment, double> perSecond) => new(name, false, random =>
     {
         var from = random.Next(30, 500);
         return Good(name, _ => perSecond).Create(random) with
         {
-            ReplacedAt = (region, instance) => region == 1 ? from + (60 * instance) : null, DeploysNewBuild = isNewBuild,
+            ReplacedAt = (region, instance) => region == 1 || isEverywhere ? from + (60 * instance) : null,
         };
     });
 

@@ -85,25 +85,8 @@ public sealed class ExceptionTests
         Assert.True(Run(Shop(at => at.Region == 1 ? 2 : 0) with { History = TimeSpan.Zero }).HasArrived);
 
     [Fact]
-    public void Instances_that_restart_with_the_same_build_still_show_a_new_exception() =>
+    public void Instances_that_are_deployed_during_the_bake_still_show_a_new_exception() =>
         Assert.True(Run(Shop(at => at.HasChange ? 2 : 0) with { ReplacedAt = (_, _) => 15 }).HasStoppedInFirstRing);
-
-    [Fact]
-    public void A_build_that_was_deployed_during_one_bake_shows_the_new_exception_of_a_change_that_follows_at_once()
-    {
-        var (history, time) = (new Replica.ExceptionHistory(), new Replica.CountedTime(0));
-        void Report(double now, long change, string build, params string[] kinds)
-        {
-            time.Follow(new() { Source = change, Finished = change - 1, Steps = change == 0 ? [] : [new(0, change)] }, 1, now);
-            history.Add(new(build, kinds), now, time);
-        }
-
-        Report(0, 0, "first");
-        Report(10, 1, "second", "of the build");
-        Report(20, 2, "second", Kind);
-
-        Assert.Equal([Kind], history.Describe(30, time).Where(one => one.Counted.Failed > 0).Select(one => one.Name));
-    }
 
     [Fact]
     public void A_flood_of_kinds_hides_no_new_one()

@@ -16,8 +16,6 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
     private readonly PriorityQueue<OpenRequest, long> _open = new();
     private readonly List<string> _thrown = [];
 
-    public string Build { get; init; } = "first";
-
     public long StartedAt { get; } = time.GetTimestamp();
 
     public long ReportsAt { get; private set; } = time.GetTimestamp() + random.Next(10_000);
@@ -76,7 +74,7 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
     {
         ReportsAt += 10_000;
         var (all, added) = _counter.Read();
-        var thrown = new ThrownExceptions(Build, [.. _thrown]);
+        string[] thrown = [.. _thrown];
         _thrown.Clear();
         return new($"{number}-{StartedAt}", $"shop@{number}", new(default, default, new(default, default, new(revision))), true)
         {

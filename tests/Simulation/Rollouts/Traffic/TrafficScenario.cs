@@ -75,9 +75,6 @@ internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
 
     /// <summary>True if each failed request also throws an exception.</summary>
     public bool ThrowsOnFailure { get; init; }
-
-    /// <summary>True if the instances that <see cref="ReplacedAt"/> starts have other code.</summary>
-    public bool DeploysNewBuild { get; init; }
 }
 
 /// <summary>A kind of change or trouble. Each seed gives another scenario of that kind.</summary>

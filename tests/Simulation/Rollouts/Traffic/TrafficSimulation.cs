@@ -194,7 +194,7 @@ internal sealed class TrafficSimulation : TimeProvider
         if (_writtenAt + (_scenario.ReplacedAt(region.Ring, number) * 1_000) is { } due && due <= _now && instance.StartedAt < due)
         {
             region.Take(ref node, instance.Report(region.Revision, isOldPackage: true) with { IsShutdown = true });
-            instance = new(number, this, _random) { Build = _scenario.DeploysNewBuild ? "second" : instance.Build };
+            instance = new(number, this, _random);
         }
 
         double? sinceChange = _changedAt.TryGetValue(region.Ring, out var at) ? (_now - at) / 1_000.0 : null;
