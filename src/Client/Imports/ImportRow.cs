@@ -6,7 +6,10 @@ namespace Quicksilver.Client;
 internal sealed record ImportRow : ListChange
 {
     /// <summary>The hub counts a time to live from its commit, so a stored expiry is a little later than the one of the input.</summary>
-    private static readonly TimeSpan ExpiryTolerance = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CommitDelay = TimeSpan.FromSeconds(2);
+
+    /// <summary>A stored expiry is earlier if the clock of the hub is behind ours. An input that is a whole second later is a change.</summary>
+    private static readonly TimeSpan ClockLag = TimeSpan.FromSeconds(1);
 
     public ImportRow(Mutation mutation, long line)
         : base(mutation) => Line = line;
@@ -35,7 +38,7 @@ internal sealed record ImportRow : ListChange
     /// <summary>A row with a time to live always differs, because that time starts again.</summary>
     private bool IsEqualTo(Entry stored) =>
         Mutation.TimeToLive is null
-        && (Expires == stored.ExpiresAt || (stored.ExpiresAt > Expires && stored.ExpiresAt - Expires <= ExpiryTolerance))
+        && (Expires == stored.ExpiresAt || (stored.ExpiresAt - Expires is { } later && later > -ClockLag && later <= CommitDelay))
         && stored.HasValue(Mutation.Value.Span)
         && stored.Metadata.Span.SequenceEqual(Mutation.Metadata.Span);
 }

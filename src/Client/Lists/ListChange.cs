@@ -52,7 +52,8 @@ internal record ListChange(Mutation Mutation)
             return Mutation;
         }
 
-        var left = Math.Clamp((expires - time.GetUtcNow()).TotalMilliseconds, 1, Limits.MaxTimeToLive.TotalMilliseconds);
+        // The hub rounds its time down to a millisecond, so the key would end too early if this time were rounded down too.
+        var left = Math.Clamp(Math.Ceiling((expires - time.GetUtcNow()).TotalMilliseconds), 1, Limits.MaxTimeToLive.TotalMilliseconds);
         return MutationOf(Mutation.Kind, Key, Mutation.Value, Mutation.Metadata, TimeSpan.FromMilliseconds(left));
     }
 
