@@ -36,6 +36,7 @@ public sealed class RequestPageTests(Browser browser, SharedCluster own) : IClas
 
         Assert.Equal(4, (await own.Cluster.QsAsync("hub", "rollout", "wait", "shop")).ExitCode);
         await Task.WhenAll(page.SeeAsync($"{Checkout} failed in shop"), page.SeeAsync("broken"), page.SeeAsync("by operator"));
+        await page.MissAsync("It is not known what");
         await page.CheckLayoutsAsync("rollout-held");
 
         Volatile.Write(ref failing, 0);
