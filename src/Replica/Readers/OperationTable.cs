@@ -5,8 +5,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// Adds up the requests and exceptions that the readers of staged keyspaces report to this node, by application and operation. Its size does not depend
-/// on the number of readers. It is in memory only, and thread-safe.
+/// Adds up the requests and exceptions that the readers of staged keyspaces report to this node, by application and operation. Its size
+/// does not depend on the number of readers. It is in memory only, and thread-safe.
 /// </summary>
 internal sealed class OperationTable(TimeProvider time)
 {
@@ -33,8 +33,6 @@ internal sealed class OperationTable(TimeProvider time)
 
     private readonly record struct Source(string Keyspace, string Name, string Principal, string Prefixes);
 
-    private readonly record struct Reporter(KeyspaceName Keyspace, string? Application, string Principal, string[]? Prefixes);
-
     private sealed record Application(string[] Prefixes, Dictionary<string, OperationHistory> Operations, CountedTime Time)
     {
         /// <summary>All operations together, which can be steady although no single one is.</summary>
@@ -51,13 +49,13 @@ internal sealed class OperationTable(TimeProvider time)
 
     /// <summary>Takes each report, because one without requests shows that the application was idle.</summary>
     /// <param name="state">Of the rollouts of the reader's keyspace.</param>
-    public void Add(ReaderRecord reader, OperationCount[] added, RolloutState? state)
+    /// <param name="thrown">The kinds of exceptions; null if the reader does not count them.</param>
+    public void Add(ReaderRecord reader, OperationCount[] added, RolloutState? state, string[]? thrown = null)
     {
         lock (_gate)
         {
             var now = Advance();
-            var reporter = new Reporter(reader.Keyspace, reader.Application, reader.Principal, reader.Prefixes);
-            if (Follow(reporter, state, hasRequests: added.Length > 0, now) is not { } application)
+            if (Follow(reader, state, hasRequests: added.Length > 0, now) is not { } application)
             {
                 return;
             }
@@ -69,25 +67,10 @@ internal sealed class OperationTable(TimeProvider time)
                 history.Add(now, requests.Bounded(), application.Time);
                 application.Whole.Add(now, requests.Bounded(), application.Time);
             }
-        }
-    }
 
-    /// <param name="state">Null if the keyspace is not staged.</param>
-    public void AddExceptions(string principal, KeyspaceName keyspace, ReaderReport report, RolloutState? state)
-    {
-        if (state is null || report.Exceptions is null)
-        {
-            return;
-        }
-
-        var name = report.Application.Length > 0 ? report.Application : Client.Reader.ApplicationOf(report.Name);
-        var reader = new Reporter(keyspace, ReportCheck.Clean(name, ReaderReport.MaxNameLength), principal, ApplicationTally.Bound(report.Prefixes));
-        lock (_gate)
-        {
-            var now = Advance();
-            if (Follow(reader, state, hasRequests: false, now) is { } application)
+            if (thrown is not null)
             {
-                (application.Exceptions ??= new()).Add(report.Exceptions, now, application.Time);
+                (application.Exceptions ??= new()).Add(thrown, now, application.Time);
                 _hasExceptions = true;
             }
         }
@@ -115,7 +98,7 @@ internal sealed class OperationTable(TimeProvider time)
     }
 
     /// <summary>Returns null if there is no room. The gate then judges all requests of the application together.</summary>
-    private Application? Follow(Reporter reader, RolloutState? state, bool hasRequests, double now)
+    private Application? Follow(ReaderRecord reader, RolloutState? state, bool hasRequests, double now)
     {
         var application = Find(reader, hasRequests, now);
         var outcome = application?.Time.Follow(state, RolloutNames.AsRing(reader.Keyspace.Value)?.Number ?? 0, now);
@@ -130,7 +113,7 @@ internal sealed class OperationTable(TimeProvider time)
         return application;
     }
 
-    private Application? Find(Reporter reader, bool hasRequests, double now)
+    private Application? Find(ReaderRecord reader, bool hasRequests, double now)
     {
         var prefixes = reader.Prefixes ?? [];
         var source = new Source(reader.Keyspace.Value, reader.Application ?? "", reader.Principal, string.Join('\n', prefixes));

@@ -72,7 +72,6 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
         var rollout = isResolved ? node.Store.Rollouts.Of(view).Find(real.Value)?.State : null;
         var operations = rollout is null ? null : report.Operations;
         node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes, Operations = operations }, rollout);
-        node.Readers.Operations.AddExceptions(principal ?? "", real, report with { Prefixes = prefixes }, rollout);
 
         return !isResolved;
     }

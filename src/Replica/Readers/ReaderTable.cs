@@ -76,9 +76,10 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             (isRing ? _ofRings : _others)[key] = new(record, time.GetTimestamp());
         }
 
-        if (report.Operations is { Length: > 0 } || (isRing && rollout is not null))
+        var thrown = rollout is null ? null : report.Exceptions;
+        if (report.Operations is { Length: > 0 } || thrown is not null || (isRing && rollout is not null))
         {
-            Operations.Add(record, report.Operations ?? [], rollout);
+            Operations.Add(record, report.Operations ?? [], rollout, thrown);
         }
     }
 

@@ -49,7 +49,6 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
             if (_tables[node % nodes] is { } table)
             {
                 table.Add("", _keyspace, report, _state);
-                table.Operations.AddExceptions("", _keyspace, report, _state);
                 return true;
             }
         }
