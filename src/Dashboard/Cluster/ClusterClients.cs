@@ -109,6 +109,20 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         }
     }
 
+    /// <summary>Logs and refuses a change of a keyspace that this dashboard does not change.</summary>
+    public void ThrowIfReserved(HttpContext request, KeyspaceName keyspace, DashboardOptions options)
+    {
+        if (Guard.ProblemOfKeyspace(keyspace.Value, options) is { } problem)
+        {
+            OnRefused(request, problem);
+            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, problem, WriteOutcome.NotCommitted);
+        }
+    }
+
+    /// <summary>True if the caller may know the names and states of regions, and all keyspaces.</summary>
+    public static bool SeesCluster(HttpContext request) =>
+        request.Features.Get<CallerRights>()?.Operations.Contains(AdminOperation.SeeCluster) != false;
+
     public ValueTask DisposeAsync() =>
         new(Task.WhenAll(_connection.DisposeAsync().AsTask(), _ofPrincipal?.DisposeAsync().AsTask() ?? Task.CompletedTask));
 }

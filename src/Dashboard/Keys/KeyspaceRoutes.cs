@@ -37,7 +37,7 @@ internal sealed class KeyspaceRoutes(
         {
             case "summary":
                 var overview = keyspace.Readable.Length == 0 ? null : await feed.FindAsync(query.Cancellation).ConfigureAwait(false);
-                var isOperator = query.Context.Features.Get<CallerRights>()?.Operations.Contains(AdminOperation.SeeCluster) != false;
+                var isOperator = ClusterClients.SeesCluster(query.Context);
                 var reach = RegionReach.Of(overview, KeyspaceSummaries.StateOf(keyspace), withNames: isOperator);
                 return new { Keyspace = Describe(keyspace), Reach = reach };
             case "outlook" when KeyspaceSummaries.StateOf(keyspace) is { } state:

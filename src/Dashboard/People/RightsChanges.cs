@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 
@@ -26,12 +25,7 @@ internal sealed class RightsChanges(ClusterClients clients, DashboardOptions opt
             throw RouteCall.NotFound();
         }
 
-        if (Guard.ProblemOfKeyspace(AccessRows.Keyspace.Value, options) is { } problem)
-        {
-            clients.OnRefused(call.Context, problem);
-            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, problem, WriteOutcome.NotCommitted);
-        }
-
+        clients.ThrowIfReserved(call.Context, AccessRows.Keyspace, options);
         await PageQuery.RunAsync(call.Context, clients, call.Target, query => ChangeAsync(query, call.First), writes: 1).ConfigureAwait(false);
     }
 
@@ -59,14 +53,15 @@ internal sealed class RightsChanges(ClusterClients clients, DashboardOptions opt
         }
         else
         {
-            var seesAll = query.Context.Features.Get<CallerRights>()?.Operations.Contains(AdminOperation.SeeCluster) != false;
+            var seesAll = ClusterClients.SeesCluster(query.Context);
             warnings = await RightsChange.FindMissingAsync(client, named, seesAll, stop).ConfigureAwait(false);
             next = RightsChange.Grant(rule, named);
         }
 
         Key key = AccessRows.PrincipalPrefix + name;
         var read = (rule.Keys, rows.First(row => row.Key == key).Entry.Revision);
-        var result = await PrincipalChange.CommitAsync(client.Keyspace(AccessRows.Keyspace.Value), name, read, next, stop).ConfigureAwait(false);
+        var keyspace = client.Keyspace(AccessRows.Keyspace.Value);
+        var result = await PrincipalChange.CommitAsync(keyspace, name, read, next, stop).ConfigureAwait(false);
         return result.Status == CommitStatus.ConditionFailed
             ? throw Conflict($"Another administrator has just changed '{name}', so nothing was changed. Try again.")
             : new { Warnings = warnings };
@@ -86,7 +81,8 @@ internal sealed class RightsChanges(ClusterClients clients, DashboardOptions opt
             AccessRight.Unspecified => throw new BadRequestException($"There is no right '{word}'."),
             AccessRight.Read or AccessRight.Write or AccessRight.Evaluate or AccessRight.Manage => RightsChange.ParseScope(right, scope)
                 ?? throw new BadRequestException($"'{scope}' must be {RightsChange.FormOfScope(right)}."),
-            _ => scope.Length == 0 ? new(right, "", default) : throw new BadRequestException($"The right '{word}' is for the whole cluster."),
+            _ when scope.Length == 0 => new(right, "", default),
+            _ => throw new BadRequestException($"The right '{word}' is for the whole cluster."),
         };
         return new() { Grants = [grant] };
     }

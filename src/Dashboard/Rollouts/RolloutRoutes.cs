@@ -77,7 +77,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
     {
         var (own, cancellation) = (clients.OpenOwn(), context.RequestAborted);
         own.Session = client.Session;
-        var seesCluster = context.Features.Get<CallerRights>()?.Operations.Contains(AdminOperation.SeeCluster) != false;
+        var seesCluster = ClusterClients.SeesCluster(context);
         List<Served>? regions = null;
         try
         {

@@ -31,12 +31,7 @@ internal sealed class PutBack(ClusterClients clients, DashboardOptions options, 
             return null;
         }
 
-        if (Guard.ProblemOfKeyspace(query.Keyspace.Name.Value, options) is { } problem)
-        {
-            clients.OnRefused(query.Context, problem);
-            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, problem, WriteOutcome.NotCommitted);
-        }
-
+        clients.ThrowIfReserved(query.Context, query.Keyspace.Name, options);
         if (query.Read<Request>() is not { Key.Length: > 0 and <= Limits.MaxKeyBytes, Version: > 0, Seen: >= 0 } request)
         {
             throw new BadRequestException("Name a key, the revision of its earlier version, and the revision that you have read.");
