@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -19,7 +18,7 @@ internal static class RightsChange
     public static AccessGrant? ParseScope(AccessRight right, string scope)
     {
         var escaped = string.Concat(Encoding.UTF8.GetBytes(scope).Select(
-            letter => letter is > (byte)' ' and <= (byte)'~' ? $"{(char)letter}" : $"%{letter.ToString("X2", CultureInfo.InvariantCulture)}"));
+            letter => letter is > (byte)' ' and <= (byte)'~' ? $"{(char)letter}" : $"%{letter:X2}"));
         return AccessGrant.TryParse(right, escaped, out var grant) ? grant : null;
     }
 
@@ -87,7 +86,8 @@ internal static class RightsChange
         }
 
         // A right to manage a keyspace is there to create it.
-        var keyspaces = rule.Grants.Where(grant => seesAllKeyspaces && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate)
+        var keyspaces = rule.Grants
+            .Where(grant => seesAllKeyspaces && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate)
             .Select(grant => grant.Pattern).Distinct()
             .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && name != ShardTable.Keyspace.Value
                 && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));

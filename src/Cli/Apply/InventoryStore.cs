@@ -126,10 +126,15 @@ internal sealed class InventoryStore(IKeyspace keyspace, ApplyRequest request)
     {
         var changes = _pending[row];
         var items = ItemsOf(row).FindAll(item => !changes.ContainsKey(item.Key));
-        items.AddRange(changes.Where(change => change.Value is not null).Select(change => KeyValuePair.Create(change.Key, change.Value!.Value)));
+        items.AddRange(from change in changes where change.Value is not null select KeyValuePair.Create(change.Key, change.Value!.Value));
+        if (items.Count == 0)
+        {
+            return Mutation.OfInventory(MutationKind.Delete, KeyOf(row));
+        }
+
         var value = InventoryRow.Write(items);
         return value.Length <= Limits.MaxValueBytes
-            ? Mutation.OfInventory(items.Count == 0 ? MutationKind.Delete : MutationKind.Put, KeyOf(row), items.Count == 0 ? default : value)
+            ? Mutation.OfInventory(MutationKind.Put, KeyOf(row), value)
             : throw new ArgumentException(
                 $"Owner '{request.Owner}' would have over 2,000,000 keys below this prefix. Give its inputs different prefixes with --into.");
     }

@@ -350,12 +350,14 @@ internal sealed class RolloutStateMachine(string name)
         // Before the first ring has it, the change is not known.
         var kept = ring == 1 && facts.Now > state.KeptUntil ? [] : state.Baselines;
         var baselines = _census.BaselinesOf(facts, ring, ring == 1 ? static _ => true : ChangeOf(facts).HasKeyWith).ToList();
-        ApplicationBaseline Update(ApplicationBaseline one) => baselines.Find(now => IdOf(now) == IdOf(one)) is { } now ? one.WithPresent(now) : one;
+        ApplicationBaseline Update(ApplicationBaseline one) =>
+            baselines.Find(now => IdOf(now) == IdOf(one)) is { } now ? one.WithPresent(now) : one;
 
         return state with
         {
             Phase = RolloutPhase.Copying, Steps = [.. state.Steps, new(facts.Now, 0)], Waiting = null, Untested = [],
-            Baselines = Merge(kept.Select(Update), baselines), AcceptedExceptions = state.AcceptedDigest is null ? null : state.AcceptedExceptions,
+            Baselines = Merge(kept.Select(Update), baselines),
+            AcceptedExceptions = state.AcceptedDigest is null ? null : state.AcceptedExceptions,
             FailedStarts = [.. state.FailedStarts.Where(one => one.Ring >= ring)],
         };
     }
@@ -388,7 +390,8 @@ internal sealed class RolloutStateMachine(string name)
         (_writes, _readyAt, _correctedAt) = (null, null, null);
         _census.KeepPaces(facts);
         var gate = state.Ring > 0 && _gate?.Step == state.Steps[^1] ? _gate : null;
-        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null, Exceptions = null }));
+        var earlier = state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null, Exceptions = null });
+        var kept = Merge(gate?.Keep(isRepeated) ?? [], earlier);
         return state with
         {
             Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null, AcceptedDigest = null,

@@ -35,7 +35,8 @@ internal sealed record ReaderReceipt(
 
     /// <param name="key">If it is given, only the instances that read this key count.</param>
     /// <param name="earlier">The <see cref="Goals"/> of the last receipt; null for the first.</param>
-    public static ReaderReceipt Of(ReaderCensus census, string? key, IReadOnlyDictionary<KeyspaceName, ReceiptGoal>? earlier, DateTimeOffset now)
+    public static ReaderReceipt Of(
+        ReaderCensus census, string? key, IReadOnlyDictionary<KeyspaceName, ReceiptGoal>? earlier, DateTimeOffset now)
     {
         var goals = earlier?.ToDictionary() ?? [];
         foreach (var (copy, latest) in census.Latest)
@@ -45,7 +46,8 @@ internal sealed record ReaderReceipt(
 
         bool HasIt(ReaderInstance one) => goals.TryGetValue(one.Keyspace, out var goal) && one.Revision >= goal.Revision
             && (MayReject(one, key) || !one.Has(ReaderReasons.CatchingUp));
-        bool IsGone(ReaderInstance one) => now - one.Age + GoneAfter < (goals.TryGetValue(one.Keyspace, out var goal) ? goal.WrittenAt : now);
+        bool IsGone(ReaderInstance one) =>
+            now - one.Age + GoneAfter < (goals.TryGetValue(one.Keyspace, out var goal) ? goal.WrittenAt : now);
         var readers = census.Instances.Where(one => one.Health != ReaderHealth.Crashed && (key is null || one.Reads(key))).ToList();
         var reporting = readers.FindAll(one => one.Health != ReaderHealth.Silent);
         var silent = readers.Where(one => one.Health == ReaderHealth.Silent && !HasIt(one)).ToLookup(IsGone);
@@ -69,7 +71,8 @@ internal sealed record ReaderReceipt(
             || one.Causes.Contains(ProblemCauses.Of(StateReport.BoundCauses([$"key {key}"]))[0]));
 
     public string Summary(KeyspaceName keyspace) =>
-        OfInstances(keyspace) + (Behind.Count == 0 ? "" : $" It has not reached {Behind.Count} of {Census.Nodes.Count} nodes.") + OfNotAsked();
+        OfInstances(keyspace) + (Behind.Count == 0 ? "" : $" It has not reached {Behind.Count} of {Census.Nodes.Count} nodes.")
+        + OfNotAsked();
 
     private string OfInstances(KeyspaceName keyspace) => Counted == 0
         ? $"No instance reports that it reads '{keyspace}', so it is not known who has the change."

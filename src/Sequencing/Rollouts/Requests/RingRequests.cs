@@ -103,7 +103,8 @@ internal sealed class RingRequests
 
         var running = regions.SelectMany(_own.RunningIn).ToHashSet();
         _exceptions.Judge(times);
-        _findings = [.. _answers.SelectMany(pair => pair.Value.Judge(times, _isCurrent && running.Contains(pair.Key))), .. _exceptions.Findings];
+        var answers = _answers.SelectMany(pair => pair.Value.Judge(times, _isCurrent && running.Contains(pair.Key)));
+        _findings = [.. answers, .. _exceptions.Findings];
 
         var worst = _judges.Values.Any(judge => judge.Verdict > OperationVerdict.Usual) ? DescribeRequests().First() : null;
         var isExtended = now >= end && now < end + times.Extension;
@@ -115,7 +116,8 @@ internal sealed class RingRequests
     }
 
     /// <summary>The operations that have had requests, and the kinds of exceptions that may be new, the worst first.</summary>
-    public IEnumerable<OperationEvidence> Describe() => DescribeRequests().Concat(_exceptions.Evidence).OrderByDescending(one => one.Verdict);
+    public IEnumerable<OperationEvidence> Describe() =>
+        DescribeRequests().Concat(_exceptions.Evidence).OrderByDescending(one => one.Verdict);
 
     private IEnumerable<OperationEvidence> DescribeRequests()
     {
