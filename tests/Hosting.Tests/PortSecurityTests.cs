@@ -145,8 +145,16 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
         {
             // A silo would send its preamble, and a TLS server would wait for the handshake.
             using var client = new TcpClient();
-            await client.ConnectAsync(IPAddress.Loopback, node.Settings.Ports.Silo, Stop);
-            Assert.Equal(0, await client.GetStream().ReadAsync(new byte[1], Stop).AsTask().WaitAsync(Eventually.Deadline, Stop));
+            try
+            {
+                await client.ConnectAsync(IPAddress.Loopback, node.Settings.Ports.Silo, Stop);
+                var reading = client.Client.ReceiveAsync(new byte[1], Stop).AsTask();
+                Assert.Equal(0, await reading.WaitAsync(Eventually.Deadline, Stop));
+            }
+            catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionReset or SocketError.Shutdown)
+            {
+                // The node resets the connection, and the reset can arrive before ConnectAsync returns.
+            }
         }
     }
 
