@@ -36,6 +36,19 @@ public sealed class PeerProofTests : IDisposable
         Assert.Contains("authority", ProblemOf(PeerProof.Sign(Node("eu-0", "eu", "other"), "text"), hub, "text"), StringComparison.Ordinal);
     }
 
+    /// <summary>A node logs each reason once a minute, so the reason must not change with each attempt of a caller.</summary>
+    [Theory]
+    [InlineData(-30, "it is not valid yet")]
+    [InlineData(1_000, "it has expired")]
+    public void The_reason_for_a_certificate_out_of_its_term_stays_the_same_all_day(int days, string cause)
+    {
+        var (hub, proof) = (Node("hub-0", "hub"), PeerProof.Sign(Node("eu-0", "eu"), "text"));
+        var toMidnight = TimeSpan.FromDays(days) - Now.TimeOfDay;
+        var reason = ProblemOf(proof, hub, "text", toMidnight);
+        Assert.Equal(reason, ProblemOf(proof, hub, "text", toMidnight + new TimeSpan(23, 59, 59)));
+        Assert.Contains($"today is {Now + toMidnight:yyyy-MM-dd}: {cause}", reason, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void What_is_no_proof_is_refused()
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
@@ -38,7 +39,9 @@ internal static class ChainProblems
             {
                 return status.Status switch
                 {
-                    X509ChainStatusFlags.NotTimeValid => $"{which} is valid from {from:u} to {to:u}, and it is {now.UtcDateTime:u}: "
+                    // The date shows a wrong clock. With the time of day, a node would log each attempt of a caller as a new reason.
+                    X509ChainStatusFlags.NotTimeValid => $"{which} is valid from {from:u} to {to:u}, "
+                        + string.Create(CultureInfo.InvariantCulture, $"and today is {now.UtcDateTime:yyyy-MM-dd}: ")
                         + (now.UtcDateTime < from ? "it is not valid yet. Check the clocks" : "it has expired"),
                     X509ChainStatusFlags.InvalidBasicConstraints or X509ChainStatusFlags.NotValidForUsage =>
                         $"{which} does not permit this chain: an authority needs CA:true, the key usage keyCertSign, and a sufficient path length",

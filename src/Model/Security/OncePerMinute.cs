@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Quicksilver.Model;
 
 /// <summary>For logs about strangers, who try again and again. Safe for concurrent use.</summary>
@@ -9,11 +7,13 @@ internal sealed class OncePerMinute(TimeProvider time)
 
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
 
-    private readonly ConcurrentDictionary<string, long> _told = new();
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, long> _told = [];
 
     /// <summary>Whether this is to be told now; it counts as told then.</summary>
     public bool IsNew(string what)
     {
+        using var held = _gate.EnterScope();
         if (_told.TryGetValue(what, out var told) && time.GetElapsedTime(told) < Period)
         {
             return false;
