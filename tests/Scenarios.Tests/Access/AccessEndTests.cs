@@ -20,7 +20,7 @@ public sealed class AccessEndTests(SecuredCluster secured) : IClassFixture<Secur
         await using var running = new QuicksilverClient(options, TimeProvider.System, NullLoggerFactory.Instance);
         await running.Catalog.FindAsync("flags", cancellation: Stop);
 
-        Assert.Contains("The certificate of application billing is valid only until", await QsAsync("checkout", "status"), StringComparison.Ordinal);
+        Assert.Contains("The certificate of application billing is valid only until", await StatusAsync(), StringComparison.Ordinal);
         Assert.Contains("billing.pem is valid only until", await QsAsync("billing", "keyspace list"), StringComparison.Ordinal);
         Assert.InRange(Measure("quicksilver.access.expires", "billing certificate"), 80_000, 90_000);
 
@@ -35,7 +35,7 @@ public sealed class AccessEndTests(SecuredCluster secured) : IClassFixture<Secur
         await QsAsync("checkout", "access add guest --read flags --expires 3d");
         await QsAsync("checkout", "access add resident --read flags --expires 30d");
 
-        var said = await QsAsync("checkout", "status");
+        var said = await StatusAsync();
         Assert.Contains("The rights of principal guest end at", said, StringComparison.Ordinal);
         Assert.DoesNotContain("resident", said, StringComparison.Ordinal);
     }
@@ -53,13 +53,19 @@ public sealed class AccessEndTests(SecuredCluster secured) : IClassFixture<Secur
         Assert.NotEqual(0, Measure("quicksilver.requests", "commit ok"));
     }
 
+    /// <summary>On a busy machine the hub can hold an election, and the status is degraded until it ends.</summary>
+    private async Task<string> StatusAsync() =>
+        (await Eventually.AnswerAsync(() => TryAsync("checkout", "status"), "a healthy cluster", Stop, run => run.ExitCode == 0)).Errors;
+
     private async Task<string> QsAsync(string caller, string line)
     {
-        var run = await QsRun.StartAsync(
-            [.. line.Split(' '), "--gateway", secured.Cluster.Gateway("eu"), "--certificate", secured.PathOf($"{caller}.pem"), "--timeout", "60"]);
+        var run = await TryAsync(caller, line);
         Assert.True(run.ExitCode == 0, run.Errors);
         return run.Errors;
     }
+
+    private Task<QsRun> TryAsync(string caller, string line) => QsRun.StartAsync(
+        [.. line.Split(' '), "--gateway", secured.Cluster.Gateway("eu"), "--certificate", secured.PathOf($"{caller}.pem"), "--timeout", "60"]);
 
     /// <param name="labels">The values of the labels, separated by spaces.</param>
     private double Measure(string name, string labels)
