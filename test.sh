@@ -9,7 +9,8 @@ area_lines() { grep '^[a-z]' tests/areas.txt; }
 
 areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
 # The longest projects start first, and those that mostly wait run beside those that compute.
-projects=($(cd tests && printf '%s\n' {Scenarios,Upgrade,Dashboard,Cluster,Client}.Tests Simulation {Sequencing,Install,Cli}.Tests *.Tests | awk '!seen[$1]++'))
+projects=($(cd tests && printf '%s\n' {Scenarios,Upgrade,Dashboard,Processes,Cluster,Core}.Tests Simulation \
+    {Sequencing,Install,Cli}.Tests *.Tests | awk '!seen[$1]++'))
 # A project declares the tier of its tests. A trait overrides that (tests/Testing/Tier.cs).
 quick_projects=$(for name in "${projects[@]}"; do grep -qF '<TestTier>Quick<' "tests/$name/$name.csproj" && echo "$name"; done | paste -sd' ')
 export quick_projects
@@ -48,7 +49,7 @@ fi
 tier=short area='' class=''
 # What the tests run against, as Debian packages.
 packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation nftables iproute2 libfaketime e2fsprogs
-    protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf postgresql sqlite3)
+    protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf postgresql sqlite3 gcc libc6-dev)
 if [ "${1:-}" = --soak ]; then
     tier=soak
     packages+=(buildah podman runc file jq unzip zip wine wine64
@@ -229,7 +230,7 @@ run_project() {
     # The many nodes of the scenarios share one large heap. With the default sizes, a sixth of the time would go to collecting it.
     [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
     # These tests start many short-lived nodes. Optimizing a method after 0x400 calls instead of 30 saves up to a fifth of their CPU time.
-    [[ $tier != soak && $name =~ ^(Cluster|Upgrade|Scenarios)\. ]] && export DOTNET_TC_CallCountThreshold=400
+    [[ $tier != soak && $name =~ ^(Processes|Upgrade|Scenarios)\. ]] && export DOTNET_TC_CallCountThreshold=400
     # The simulations stay in the same loops for minutes, so a profile saves a quarter of their time.
     [ "$name" = Simulation ] && export DOTNET_TieredPGO=1
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
@@ -245,11 +246,13 @@ run_project() {
         code=$?
     fi
     line=$(grep -oE "Total: [0-9]+, Errors: [0-9]+, Failed: [0-9]+, Skipped: [0-9]+, Not Run: [0-9]+" <<<"$output" | tail -n 1)
-    if [[ -z $line && $output == *"Total: 0"* ]]; then
+    # A runner that was interrupted also prints "Total: 0".
+    if [[ -z $line && $code -eq 0 && $output == *"Total: 0"* ]]; then
         echo "0 0 0" >"$work/$name"
         return
     elif [ -z "$line" ]; then
         printf '%s\n%s ended with code %d and no result.\n' "$output" "$name" "$code"
+        [ "$code" -ne 124 ] || echo "It was interrupted after an hour. The last failures above show where its tests were waiting."
         echo "0 1 0" >"$work/$name"
         return
     fi

@@ -7,13 +7,13 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
 /// <summary>Puts the API into the web server of a node.</summary>
-public static class ApiEndpoints
+internal static class ApiEndpoints
 {
     private const string Description = "/openapi.yaml";
     private const string Page = "docs";

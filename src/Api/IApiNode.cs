@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;
@@ -9,7 +9,7 @@ namespace Quicksilver.Api;
 /// <param name="Principal">Null for whoever may do everything.</param>
 /// <param name="Self">What the node is.</param>
 /// <param name="NotReady">Why the node should get no requests now, or null. A principal only hears that it is so.</param>
-public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello Self, string? NotReady)
+internal sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello Self, string? NotReady)
 {
     /// <summary>The name of the caller's certificate, or of a principal's user, for the change log; null without one.</summary>
     internal string? Writer { get; init; }
@@ -28,7 +28,7 @@ public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello
 /// Where the HTTP API below <c>/v1</c> gets its data from. Its methods throw <see cref="QuicksilverException"/> (CredentialsNeeded, AccessDenied) for
 /// callers that may not.
 /// </summary>
-public interface IApiClients
+internal interface IApiClients
 {
     /// <summary>A client for one request, with the rights of whoever sent it.</summary>
     /// <param name="session">The session to continue; null for a new one.</param>
@@ -49,7 +49,7 @@ public interface IApiClients
 }
 
 /// <summary>The node that the API answers for.</summary>
-public interface IApiNode : IApiClients
+internal interface IApiNode : IApiClients
 {
     /// <summary>True where only programs of this machine reach the node, which need no credentials.</summary>
     bool IsLocal { get; }

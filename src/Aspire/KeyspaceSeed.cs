@@ -1,6 +1,7 @@
+using Aspire.Hosting;
 using System.Net.Http.Json;
 
-namespace Aspire.Hosting.ApplicationModel;
+namespace Quicksilver.Aspire;
 
 /// <summary>A keyspace and its first keys.</summary>
 internal sealed record KeyspaceSeed(string Keyspace, IReadOnlyList<KeyValuePair<string, string>> Keys)

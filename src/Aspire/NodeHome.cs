@@ -1,4 +1,4 @@
-using Quicksilver.Testing;
+using Quicksilver.Core;
 
 namespace Quicksilver.Aspire;
 

@@ -1,3 +1,5 @@
+using Quicksilver.Aspire;
+
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>A hub of one node for development, which runs as the tool <c>Quicksilver.Orleans.Node</c> on loopback.</summary>

@@ -3,7 +3,7 @@ using System.Reflection;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Aspire;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Aspire.Hosting;
 

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli;
 
 /// <summary>How <c>qs</c> ends. Scripts branch on these: the numbers never change.</summary>
-public static class ExitCodes
+internal static class ExitCodes
 {
     /// <summary>Done, even if the output was closed early, as by <c>head -1</c>.</summary>
     public const int Ok = 0;

@@ -1,5 +1,5 @@
 using System.Text;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli;

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using Quicksilver.Cli.Login;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli;

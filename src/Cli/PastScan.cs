@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli;

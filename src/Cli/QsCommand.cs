@@ -1,18 +1,20 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
-using Quicksilver.Cli.Login;
-using Quicksilver.Client;
 using Quicksilver.Cli.Apply;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
+using Quicksilver.Cli.Login;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli;
 
 /// <summary>The command tree of <c>qs</c> and its one way of ending.</summary>
-public static class QsCommand
+internal static class QsCommand
 {
     internal const string GatewayVariable = "QUICKSILVER_GATEWAY";
     internal const string CertificateVariable = "QUICKSILVER_CERTIFICATE";

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Configuration;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Microsoft.Extensions.Hosting;
 

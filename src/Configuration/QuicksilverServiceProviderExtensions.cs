@@ -1,5 +1,5 @@
 using Quicksilver.Configuration;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -1,17 +1,18 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The metrics of one client and its tables. Safe for concurrent use.</summary>
 internal sealed class ClientInstruments : IDisposable
 {
     public const string MeterName = "Quicksilver.Client";
 
+#if NET9_0_OR_GREATER
     private static readonly InstrumentAdvice<double> s_buckets =
         new() { HistogramBucketBoundaries = [0.0002, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] };
+#endif
 
     private readonly Meter _meter;
     private readonly Histogram<double> _duration;
@@ -26,8 +27,11 @@ internal sealed class ClientInstruments : IDisposable
         _meter = meters?.Create(MeterName) ?? new(MeterName);
         _client = new("client", name ?? "default");
         _time = time;
-        _duration = _meter.CreateHistogram(
-            "quicksilver.client.operation.duration", "s", "The duration of operations, with their retries.", advice: s_buckets);
+        _duration = _meter.CreateHistogram<double>(
+#if NET9_0_OR_GREATER
+            advice: s_buckets,
+#endif
+            name: "quicksilver.client.operation.duration", unit: "s", description: "The duration of operations, with their retries.");
         _meter.CreateObservableGauge(
             "quicksilver.client.connected", () => new Measurement<int>(isConnected() ? 1 : 0, _client),
             description: "1 while the client is connected to a node.");

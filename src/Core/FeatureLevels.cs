@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The levels at which apply has changed. Members of two builds must apply an entry alike, so apply follows the hub's replicated level,

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -11,7 +11,7 @@ namespace Quicksilver.Client;
 public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, IDisposable
 {
     private readonly ILink _link;
-    private readonly WriteLink? _writes;
+    private readonly IWriteLink? _writes;
     private readonly PeerTransport? _transport;
     private readonly Lazy<QuicksilverClient>? _forTables;
 
@@ -20,7 +20,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
 
     /// <summary>
     /// Creates a client, which connects in the background. Throws <see cref="ArgumentException"/> for invalid options, and
-    /// <see cref="NotSupportedException"/> if native AOT is used without <see cref="QuicksilverClientOptions.UseHttp"/>.
+    /// <see cref="NotSupportedException"/> if the options name an Orleans gateway, and the application has native AOT or lacks the
+    /// package Quicksilver.Orleans.Client.
     /// </summary>
     public QuicksilverClient(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
         : this(time, ClientAddresses.Resolve(options), loggers)
@@ -76,8 +77,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
 
     /// <summary>Makes a client over links, which it owns from now on.</summary>
     /// <param name="writes">The way of writes; null where they go as reads do.</param>
-    /// <param name="session">What its links go by, too; null for one of its own.</param>
-    internal QuicksilverClient(ILink link, QuicksilverClientOptions options, TimeProvider time, WriteLink? writes = null, Session? session = null)
+    /// <param name="session">The session that the client shares with its links. If null, the client creates one.</param>
+    internal QuicksilverClient(ILink link, QuicksilverClientOptions options, TimeProvider time, IWriteLink? writes = null, Session? session = null)
     {
         _link = link;
         _writes = writes;
@@ -126,10 +127,10 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     internal long MaxReadBytes { get; }
 
     /// <summary>As <see cref="QuicksilverClientOptions.PartsUp"/>.</summary>
-    internal PartPlaces PartsUp { get; }
+    internal PartLimiter PartsUp { get; }
 
     /// <summary>As <see cref="QuicksilverClientOptions.PartsDown"/>.</summary>
-    internal PartPlaces PartsDown { get; }
+    internal PartLimiter PartsDown { get; }
 
     internal Session SessionState { get; }
 
@@ -252,7 +253,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     {
         ArgumentNullException.ThrowIfNull(time);
         ArgumentNullException.ThrowIfNull(loggers);
-        if (!options.IsOverHttp && !options.HasNoCluster && !OrleansTransport.IsSupported)
+        if (!options.IsOverHttp && !options.HasNoCluster && OrleansTransport.Current is null)
         {
             var change = options.Certificate is null ? "Set UseHttp = true" : "Replace Certificate by Credentials (qs access add)";
             throw OrleansTransport.Unsupported(
@@ -262,10 +263,12 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
         return new(time);
     }
 
-    private static WriteLink? NewWriteLink(
+    private static IWriteLink? NewWriteLink(
         ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time,
         ILoggerFactory loggers) =>
-        options is { FollowLeader: true, IsOverHttp: false, HasNoCluster: false } ? new(link, links, time, loggers) { Newest = () => session.History } : null;
+        options is { FollowLeader: true, IsOverHttp: false, HasNoCluster: false }
+            ? OrleansTransport.Required.CreateWriteLink(link, links, () => session.History, time, loggers)
+            : null;
 
     private static ILink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
@@ -277,7 +280,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
         links = GatewayLink.Checked(links, time, loggers);
         IGatewayDialer dialer = options.IsOverHttp
             ? new ApiDialer(links, ClientTokens.Open(options, time, loggers) ?? FixedToken.None, time, loggers)
-            : new GatewayDialer(links, time, loggers);
+            : OrleansTransport.Required.CreateDialer(links, time, loggers);
 
         // Of a single gateway nothing is asked: there is nothing to choose.
         var link = links.Gateways.Count > 1

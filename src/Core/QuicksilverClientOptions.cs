@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
 
@@ -15,9 +15,9 @@ public sealed class QuicksilverClientOptions
     public string? ConnectionString { get; set; }
 
     /// <summary>
-    /// Gateways as <c>host:port</c>, or the URLs of HTTP ports, in order of preference: those of the nearest region first. Default
-    /// <c>127.0.0.1:30000</c>, the hub of the development cluster. An IPv6 address stands in brackets. They may be in different
-    /// regions, but must belong to one cluster.
+    /// The URLs of HTTP ports, or Orleans gateways as <c>host:port</c>, in order of preference: those of the nearest region first.
+    /// Orleans gateways need the package Quicksilver.Orleans.Client. Default <c>127.0.0.1:30000</c>, the gateway of the development
+    /// cluster's hub. An IPv6 address stands in brackets. The nodes may be in different regions, but must belong to one cluster.
     /// </summary>
     public IList<string> Gateways => _gateways;
 
@@ -69,8 +69,8 @@ public sealed class QuicksilverClientOptions
     public bool SecondNode { get; set; } = true;
 
     /// <summary>
-    /// PEM file with the certificate of this application, for a cluster with TLS (<c>qs certificates application</c>). A file that is replaced is used
-    /// for new connections. Default none.
+    /// PEM file with the certificate of this application, for a cluster with TLS (<c>qs certificates application</c>). It needs Orleans
+    /// gateways, and the package Quicksilver.Orleans.Client. A file that is replaced is used for new connections. Default none.
     /// </summary>
     public string? Certificate { get; set; }
 
@@ -129,9 +129,8 @@ public sealed class QuicksilverClientOptions
     internal bool IsOfPrincipal => Credentials is not null || Secret is not null || HasToken;
 
     /// <summary>
-    /// Connects to the HTTP ports of nodes instead of using Orleans, which does not work with native AOT. <see cref="Gateways"/>
-    /// are HTTP ports then, by default <c>127.0.0.1:8080</c>. Credentials and tokens always connect this way, and a
-    /// <see cref="Certificate"/> cannot. Default false.
+    /// Takes each <c>host:port</c> in <see cref="Gateways"/> for an HTTP port, by default <c>127.0.0.1:8080</c>, so that the client
+    /// needs no Orleans. URLs, credentials and tokens always connect this way, and a <see cref="Certificate"/> cannot. Default false.
     /// </summary>
     public bool UseHttp { get; set; }
 
@@ -178,10 +177,10 @@ public sealed class QuicksilverClientOptions
     /// <summary>
     /// Places for the parts of large values that are written by all clients with these options: a node has a client for each request.
     /// </summary>
-    internal PartPlaces PartsUp { get; } = new();
+    internal PartLimiter PartsUp { get; } = new();
 
     /// <summary>The same of parts that are read. Apart from the others, which wait for the hub where a region is cut off: reads go on there.</summary>
-    internal PartPlaces PartsDown { get; } = new();
+    internal PartLimiter PartsDown { get; } = new();
 
     /// <summary>The gateway that is used if <see cref="Gateways"/> is empty.</summary>
     public const string DefaultGateway = "127.0.0.1:30000";
@@ -200,7 +199,7 @@ public sealed class QuicksilverClientOptions
     /// <summary>What is wrong with these options beside their gateways, of which the link judges; or null.</summary>
     internal string? Problem()
     {
-        if (Client.Deadline.Problem(Deadline) is { } problem)
+        if (Core.Deadline.Problem(Deadline) is { } problem)
         {
             return problem;
         }

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json.Serialization;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -244,20 +245,11 @@ public sealed record ReadOptions
             throw new ArgumentException($"Position is {Position}; it cannot be negative.", parameter);
         }
 
-        if (Deadline is { } deadline && Client.Deadline.Problem(deadline) is { } problem)
+        if (Deadline is { } deadline && Core.Deadline.Problem(deadline) is { } problem)
         {
             throw new ArgumentException($"{problem}.", parameter);
         }
     }
-}
-
-/// <summary>What is written, as far as it decides which options it may have.</summary>
-internal enum WriteKind
-{
-    Unspecified = 0,
-    Put = 1,
-    Delete = 2,
-    Commit = 3,
 }
 
 /// <summary>Options of a write. One that does not apply to the call is an <see cref="ArgumentException"/>, because it may be a condition.</summary>
@@ -327,7 +319,7 @@ public sealed record WriteOptions
             { IfAbsent: true } when kind != WriteKind.Put => "IfAbsent is for put.",
             { Metadata.IsEmpty: false } when kind != WriteKind.Put => "Metadata is for put; in a commit it is part of the mutation.",
             { TimeToLive: not null } when kind != WriteKind.Put => "TimeToLive is for put; in a commit it is part of the mutation.",
-            { Deadline: { } deadline } when Client.Deadline.Problem(deadline) is { } wrong => $"{wrong}.",
+            { Deadline: { } deadline } when Core.Deadline.Problem(deadline) is { } wrong => $"{wrong}.",
             _ => null,
         };
         if (problem is not null)
@@ -376,6 +368,6 @@ public sealed record ScanOptions
     [Newtonsoft.Json.JsonProperty(ObjectCreationHandling = Newtonsoft.Json.ObjectCreationHandling.Replace)] // The default is shared.
     [Id(6)] public ReadOptions Read { get; init; } = ReadOptions.Session;
 
-    /// <summary>As <see cref="Contracts.ScanRequest.AcceptsMixedPages"/>: no page fails because of a bulk transaction.</summary>
+    /// <summary>As <see cref="Core.ScanRequest.AcceptsMixedPages"/>: no page fails because of a bulk transaction.</summary>
     [field: NonSerialized] internal bool AcceptsMixedPages { get; init; }
 }

@@ -1,12 +1,13 @@
 using System.Diagnostics;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The spans of Quicksilver: names, tags, and the one source of them (docs/reference/logs-and-traces.md). A trace begins with an operation of a client or
 /// with a pull, and goes on wherever somebody listens; nothing else begins one. Where nobody listens each of these costs one comparison.
 /// </summary>
-public static class Traces
+internal static class Traces
 {
     /// <summary>What a listener, or <c>AddSource</c> of OpenTelemetry, asks for.</summary>
     public const string SourceName = "Quicksilver";
@@ -96,6 +97,7 @@ public static class Traces
         }
 
         var span = Source.StartActivity(name, kind, traced[0].Context, links: traced.Count == 1 ? null : traced.Select(member => new ActivityLink(member.Context)));
+#if NET9_0_OR_GREATER
         if (span is not null)
         {
             foreach (var member in traced.Skip(1))
@@ -103,6 +105,7 @@ public static class Traces
                 member.AddLink(new(span.Context));
             }
         }
+#endif
 
         return span;
     }
@@ -137,7 +140,7 @@ public static class Traces
 }
 
 /// <summary>See <see cref="Traces.Guard"/>.</summary>
-public readonly struct GuardedSpan(Activity? span) : IDisposable
+internal readonly struct GuardedSpan(Activity? span) : IDisposable
 {
     /// <summary>Null where nobody listens.</summary>
     public Activity? Span { get; } = span;

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Quicksilver.Api;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Dashboard;
 

@@ -1,5 +1,7 @@
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Dashboard;
 

@@ -15,12 +15,12 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>The dashboard with a web server of its own. It needs no node to start, to show its page, and to let people in.</summary>
-public sealed class DashboardServer : IAsyncDisposable
+internal sealed class DashboardServer : IAsyncDisposable
 {
     /// <summary>For requests that are being answered when it stops.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(2);
@@ -134,7 +134,9 @@ public sealed class DashboardServer : IAsyncDisposable
 
         // Tell of each try to reach a gateway that is gone. The page says it better.
         logging.AddFilter("Orleans", LogLevel.Critical);
+        logging.AddFilter("Quicksilver.Core", LogLevel.Error);
         logging.AddFilter("Quicksilver.Client", LogLevel.Error);
+        logging.AddFilter("Quicksilver.Cluster", LogLevel.Error);
     }
 
     private static void Secure(ListenOptions listener, PeerTransport? transport)

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement.FeatureFilters;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

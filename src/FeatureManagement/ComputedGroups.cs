@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

@@ -19,7 +19,7 @@ internal sealed class FlagProvider(FlagSources sources, IFeatureDefinitionProvid
 
     public async IAsyncEnumerable<FeatureDefinition> GetAllFeatureDefinitionsAsync()
     {
-        var names = new HashSet<string>(Flags.FlagNames.Comparer);
+        var names = new HashSet<string>(FeatureManagement.FlagNames.Comparer);
         foreach (var flag in sources.All)
         {
             if (flag.Definition is { } definition && names.Add(flag.Name))

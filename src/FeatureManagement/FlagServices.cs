@@ -4,7 +4,6 @@ using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.FeatureManagement;
 

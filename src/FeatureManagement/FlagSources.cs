@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.FeatureManagement.FeatureFilters;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

@@ -1,6 +1,5 @@
 using Microsoft.FeatureManagement;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

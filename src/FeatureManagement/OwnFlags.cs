@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Quicksilver.Configuration;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

@@ -1,6 +1,5 @@
 using System.Reflection;
 using Microsoft.FeatureManagement;
-using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Quicksilver.Core;
 using Quicksilver.Dashboard;
 using Quicksilver.Model;
 

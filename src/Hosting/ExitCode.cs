@@ -4,7 +4,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>How the process of a node ends. Scripts and orchestrators branch on these: the numbers never change.</summary>
-public static class ExitCode
+internal static class ExitCode
 {
     /// <summary>Stopped in order.</summary>
     public const int Ok = 0;

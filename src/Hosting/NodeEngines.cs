@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Replica;

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -16,7 +16,7 @@ namespace Quicksilver.Hosting;
 /// <summary>
 /// One running node: engines below, an Orleans silo and an HTTP port above. Storage and Raft start before the silo and stop after it.
 /// </summary>
-public sealed partial class NodeHost : IAsyncDisposable
+internal sealed partial class NodeHost : IAsyncDisposable
 {
     internal const string ServiceId = "quicksilver";
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

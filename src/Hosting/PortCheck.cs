@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>A port that this node needs is taken, or cannot be opened.</summary>
-public sealed class PortInUseException(string setting, IPEndPoint endpoint, SocketError error)
+internal sealed class PortInUseException(string setting, IPEndPoint endpoint, SocketError error)
     : Exception(error switch
     {
         SocketError.AddressAlreadyInUse => $"Port {endpoint.Port} on {endpoint.Address} is in use ({setting}). Stop the process that uses it, or set another port.",

@@ -1,5 +1,6 @@
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Operator;

@@ -1,11 +1,9 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
-using Quicksilver.Replica;
+using Quicksilver.Core;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// What every node is made of below its silo: the store, what keeps it healthy, and what answers from it. The role fills the store.

@@ -1,9 +1,9 @@
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>What the parts below a node's silo go by, checked: a node's (<c>NodeSettings</c>), or an embedded replica's (<see cref="QuicksilverReplicaOptions"/>).</summary>
 internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string DataDirectory, IReadOnlyList<string> Upstreams, Subscription Keyspaces)

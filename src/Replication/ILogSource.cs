@@ -6,7 +6,7 @@ namespace Quicksilver.Replication;
 /// The change log of some node, as those who pull it see it: the local one (<see cref="LogSource"/>), or one behind a link.
 /// Any thread may call. Exceptions mean that the call's fate is not known, which does no harm: open again.
 /// </summary>
-public interface ILogSource
+internal interface ILogSource
 {
     /// <summary>Opens a session after the child's position. An older session of the same child ends.</summary>
     ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation);
@@ -25,14 +25,14 @@ public interface ILogSource
 /// <param name="Node">The node it leads to.</param>
 /// <param name="Gateway">For people: whom it leads to.</param>
 /// <param name="Lost">Cancelled when the link is known to be lost; calls in flight will not be answered then.</param>
-public sealed record UpstreamConnection(ILogSource Source, ISnapshotSource Snapshots, NodeId Node, string Gateway, CancellationToken Lost)
+internal sealed record UpstreamConnection(ILogSource Source, ISnapshotSource Snapshots, NodeId Node, string Gateway, CancellationToken Lost)
 {
     /// <summary>Known for a connection that was a standby, so that a failover does not wait for a measurement.</summary>
     internal TimeSpan? RoundTrip { get; init; }
 }
 
 /// <summary>Where a replica finds its source.</summary>
-public interface IUpstream
+internal interface IUpstream
 {
     /// <summary>How many sources there are beside the one that is linked.</summary>
     int Others { get; }

@@ -6,7 +6,7 @@ namespace Quicksilver.Replication;
 /// The state of some node, as those who copy it see it: the local one (<see cref="SnapshotSource"/>), or one behind a link. Any thread
 /// may call. Exceptions mean that the call's fate is not known, which does no harm: ask again.
 /// </summary>
-public interface ISnapshotSource
+internal interface ISnapshotSource
 {
     /// <summary>Pins the state as it is now. An older session of the same child ends.</summary>
     ValueTask<OpenSnapshotAnswer> OpenAsync(OpenSnapshotRequest request, CancellationToken cancellation);

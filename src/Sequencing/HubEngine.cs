@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>The parts of a hub member, put together: applier, Raft, sequencer and sweepers. <see cref="MemberLifecycle"/> decides when it takes part.</summary>
-public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
+internal sealed partial class HubEngine : IHubMembership, IAsyncDisposable
 {
     private readonly NodeStore _store;
     private readonly RaftNodeOptions _raft;

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -13,7 +14,7 @@ namespace Quicksilver.Sequencing;
 /// After <see cref="TimeCorrections"/>, log time keeps their offset to the wall clock.
 /// </summary>
 /// <param name="isLeading">Whether this member leads now.</param>
-public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvider time) : ILogClock
+internal sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvider time) : ILogClock
 {
     private const int FollowsBy = 20;
 

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -5,7 +6,7 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>The voting members after all entries up to one.</summary>
 /// <param name="AsOf">A Raft entry up to which every change of the members is in; the last change may be earlier.</param>
-public sealed record HubConfiguration(IReadOnlyList<HubMember> Members, LogIndex AsOf)
+internal sealed record HubConfiguration(IReadOnlyList<HubMember> Members, LogIndex AsOf)
 {
     /// <summary>Nodes that may become members; also a member that is to come back as a new one after its removal.</summary>
     public IReadOnlyList<HubMember> Invited { get; init; } = [];
@@ -14,7 +15,7 @@ public sealed record HubConfiguration(IReadOnlyList<HubMember> Members, LogIndex
 }
 
 /// <summary>How many members a hub may have (docs/internals/design/hub-membership.md).</summary>
-public static class HubSize
+internal static class HubSize
 {
     public const int Max = 5;
 
@@ -28,7 +29,7 @@ public static class HubSize
 /// Who votes in the hub, and the ways to change it: one change at a time. Any thread may call. A change that returns a text certainly
 /// did not happen; any exception means that it may have happened, or may still.
 /// </summary>
-public interface IHubMembership
+internal interface IHubMembership
 {
     /// <summary>The voting members as this member has applied them.</summary>
     HubConfiguration Agreed { get; }

@@ -1,4 +1,5 @@
 using System.Net;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -7,7 +8,7 @@ namespace Quicksilver.Sequencing;
 /// <summary>
 /// How a hub node reaches the rest of its hub other than by Raft: to ask whether it has a vote, and to get one where it has none.
 /// </summary>
-public interface IHubPeers
+internal interface IHubPeers
 {
     /// <summary>
     /// What the leader says of this node after a read barrier; null where no leader can be asked. A follower's word would not do: it
@@ -39,13 +40,13 @@ public interface IHubPeers
 /// <summary>The state of a hub member after one Raft entry.</summary>
 /// <param name="AppliedTerm">Of that entry.</param>
 /// <param name="Agreed">Who votes after it or a later one.</param>
-public sealed record MemberState(StoreProgress Progress, Term AppliedTerm, HubConfiguration Agreed);
+internal sealed record MemberState(StoreProgress Progress, Term AppliedTerm, HubConfiguration Agreed);
 
 /// <summary>What a hub says of a node.</summary>
 /// <param name="IsMember">True where it has a vote.</param>
 /// <param name="InvitedAt">The Raft endpoint from which it may become a member; null where nobody has invited it.</param>
 /// <param name="Cluster">The cluster of the hub that says so; none where it did not say.</param>
-public sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, ClusterUuid Cluster = default)
+internal sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, ClusterUuid Cluster = default)
 {
     /// <summary>The name that it has there, as <see cref="HubMember.Host"/>.</summary>
     public string? InvitedHost { get; init; }
@@ -65,7 +66,7 @@ public sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, Clus
 /// <summary>
 /// This node was taken out of the hub. What it has on disk counts no more: it can be set aside, and the node can join anew, where it is invited.
 /// </summary>
-public sealed class MemberRemovedException(string message) : Exception(message)
+internal sealed class MemberRemovedException(string message) : Exception(message)
 {
     internal static MemberRemovedException Restored() =>
         new("The hub was restored from a backup, and this member has the data from before. After a restart it archives that data and joins the restored hub.");

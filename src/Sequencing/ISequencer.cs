@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
@@ -6,7 +7,7 @@ namespace Quicksilver.Sequencing;
 /// Puts commands into the one order. Any thread may call; a hub member that does not lead answers that it does not, and the
 /// caller finds the leader.
 /// </summary>
-public interface ISequencer
+internal interface ISequencer
 {
     /// <summary>What this member knows of the leadership now.</summary>
     Leadership Leadership { get; }
@@ -28,4 +29,4 @@ public interface ISequencer
 /// <summary>Who leads, as one member sees it.</summary>
 /// <param name="IsLeader">True only once this member may serve: its first entry of the term is committed.</param>
 /// <param name="Leader">Name of the leader; null where none is known.</param>
-public sealed record Leadership(bool IsLeader, Term Term, NodeId? Leader);
+internal sealed record Leadership(bool IsLeader, Term Term, NodeId? Leader);

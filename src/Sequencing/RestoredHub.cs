@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>A hub that begins with the data of one node, which was restored from a backup.</summary>
-public static class RestoredHub
+internal static class RestoredHub
 {
     /// <summary>
     /// Makes this node the hub's only member. The others of the configuration join by themselves when they are started with nothing. Durable on return.

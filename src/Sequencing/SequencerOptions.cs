@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>Limits of the sequencer.</summary>
-public sealed record SequencerOptions
+internal sealed record SequencerOptions
 {
     /// <summary>Most commands of one Raft entry. Default 4,096. Source: measured, docs/internals/design/group-commit.md.</summary>
     public int MaxEntryCommands { get; init; } = Limits.MaxCommandsPerBatch;
@@ -41,13 +41,13 @@ public sealed record SequencerOptions
 /// <param name="MaxCount">Most ids.</param>
 /// <param name="MaxAge">Age in log time after which an id is forgotten.</param>
 /// <param name="MaxLead">How far the time in an id may lie ahead of the entry that carries it, because the clocks of two leaders differ.</param>
-public sealed record OperationWindow(int MaxCount, TimeSpan MaxAge, TimeSpan MaxLead)
+internal sealed record OperationWindow(int MaxCount, TimeSpan MaxAge, TimeSpan MaxLead)
 {
     public static readonly OperationWindow Default = new(1_000_000, TimeSpan.FromMinutes(5), TimeSpan.FromSeconds(10));
 }
 
 /// <summary>When the Raft log is cut. Memory of a member holds what is not cut.</summary>
-public sealed record RaftLogOptions
+internal sealed record RaftLogOptions
 {
     /// <summary>Cut when this many bytes of entries lie above the last cut. Default 128 MiB.</summary>
     public long CutAfterBytes { get; init; } = 128L << 20;

@@ -5,7 +5,7 @@ namespace Quicksilver.Sequencing;
 /// is under way shares the next. So a thousand readers cost two rounds, and what a reader is told is never older than its question.
 /// Safe for concurrent use.
 /// </summary>
-public sealed class SingleFlight<T>(Func<Task<T>> run)
+internal sealed class SingleFlight<T>(Func<Task<T>> run)
 {
     private readonly Lock _gate = new();
     private Task<T>? _current;

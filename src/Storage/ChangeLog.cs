@@ -1,9 +1,10 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Reads ranges of the change log, checking every record against the chain before it leaves this node.</summary>
-public static class ChangeLog
+internal static class ChangeLog
 {
     /// <summary>
     /// Appends records [<paramref name="from"/>, result) to <paramref name="destination"/>, each with its length in front: at

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -7,7 +8,7 @@ namespace Quicksilver.Storage;
 /// The directory of one node, held for one process at a time. The lock is the operating system's, so it falls with the process
 /// however that ends; the file itself may stay behind.
 /// </summary>
-public sealed class DataDirectory : IDisposable
+internal sealed class DataDirectory : IDisposable
 {
     private const string FirstDatabase = "db";
     private const string QuarantineMark = "QUARANTINED";

@@ -1,9 +1,10 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <summary>What the disk of a node still has room for.</summary>
-public enum DiskRoom
+internal enum DiskRoom
 {
     Enough = 0,
 
@@ -19,7 +20,7 @@ public enum DiskRoom
 /// an error: so new data is refused before. Any thread may ask; the disk is asked four times a second, and again whenever
 /// the node has written a part of the minimum.
 /// </summary>
-public sealed class DiskSpace
+internal sealed class DiskSpace
 {
     /// <summary>Part of the disk that is kept free by default, and the most of it.</summary>
     private const int DefaultShare = 20;

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Storage;
 
 /// <summary>What a node knows of the leader's clock, and how old its knowledge of the log is.</summary>
-public interface ILogClock
+internal interface ILogClock
 {
     /// <summary>The log time now, as well as this node can tell: what a new operation id may carry. None where it cannot tell.</summary>
     LogTime Now { get; }

@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>What a store needs to open.</summary>
-public sealed record NodeStoreOptions
+internal sealed record NodeStoreOptions
 {
     public required NodeId Node { get; init; }
 
@@ -55,7 +56,7 @@ public sealed record NodeStoreOptions
 /// <see cref="ApplyBatch"/>, and each batch becomes visible as one new View.
 /// Invariant: the published View is exactly what a crash at this moment would recover, or a later state of the same history.
 /// </summary>
-public sealed class NodeStore : IDisposable
+internal sealed class NodeStore : IDisposable
 {
     /// <summary>Records at the end of the log whose chain is checked at open.</summary>
     private const int CheckedAtOpen = 1_000;

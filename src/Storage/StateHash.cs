@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -7,14 +8,14 @@ namespace Quicksilver.Storage;
 
 /// <summary>What two nodes compare to know that they hold the same.</summary>
 /// <param name="Rows">Rows of all keyspaces, the catalog included.</param>
-public readonly record struct StateHashes(LogPosition Position, ChainHash Chain, ChainHash State, long Rows);
+internal readonly record struct StateHashes(LogPosition Position, ChainHash Chain, ChainHash State, long Rows);
 
 /// <summary>
 /// XxHash128 over all rows in key order: for each, keyspace and key, revision, expiry, metadata and value with their lengths. Two nodes
 /// at the same position must agree, whatever their files look like. Version 2 has a value's <see cref="Stub"/> in place of it, so that nodes of a sharded
 /// region can be compared too.
 /// </summary>
-public static class StateHash
+internal static class StateHash
 {
     /// <summary>Most bytes of records that may lie between a pinned View and the revision asked for: an eighth of what the heap may have, at most 256 MiB.</summary>
     private static long MaxOverlayBytes => Math.Min(256L << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8);

@@ -1,7 +1,7 @@
 namespace Quicksilver.Storage;
 
 /// <summary>What kind of storage trouble it is; the host turns it into an exit code or a red light.</summary>
-public enum StorageFault
+internal enum StorageFault
 {
     Unspecified = 0,
 
@@ -19,7 +19,7 @@ public enum StorageFault
 }
 
 /// <summary>The store cannot do what was asked and says why. A write that ends in it may be partly on disk but never partly visible.</summary>
-public sealed class StorageException(StorageFault fault, string message, Exception? inner = null) : Exception(message, inner)
+internal sealed class StorageException(StorageFault fault, string message, Exception? inner = null) : Exception(message, inner)
 {
     public StorageFault Fault { get; } = fault;
 

@@ -1,10 +1,9 @@
-using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Sizes and waits of a store's database.</summary>
-public static class StoreMetrics
+internal static class StoreMetrics
 {
     extension(NodeStore store)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 
@@ -175,7 +176,7 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
         return new()
         {
             IsTestServer = true,
-            Role = Contracts.NodeRole.Hub,
+            Role = Core.NodeRole.Hub,
             NodeId = name,
             Region = RegionName.Parse("hub"),
             Ports = new(ports.Take(), ports.Take(), ports.Take()),

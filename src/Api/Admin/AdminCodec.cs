@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

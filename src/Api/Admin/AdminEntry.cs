@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Quicksilver.Api.AdminProtocol;
-using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

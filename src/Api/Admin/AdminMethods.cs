@@ -1,5 +1,6 @@
 using System.Reflection;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using static Quicksilver.Model.AdminOperation;
 

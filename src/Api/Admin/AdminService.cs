@@ -1,8 +1,7 @@
 using Grpc.Core;
 using Quicksilver.Api.AdminProtocol;
-using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -1,6 +1,5 @@
 using Quicksilver.Api.AdminProtocol;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

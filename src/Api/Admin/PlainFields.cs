@@ -1,6 +1,6 @@
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.WireProtocol;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

@@ -2,7 +2,8 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Quicksilver.Api.AdminProtocol;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;
@@ -20,7 +21,7 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
     {
         var asked = gateways.Select(gateway => AskAsync(gateway, stop)).ToList();
-        if (await GatewayDialer.FirstAsync(asked, options.PreferenceGrace, time, stop).ConfigureAwait(false) is { } first)
+        if (await Probe.FirstAsync(asked, options.PreferenceGrace, time, stop).ConfigureAwait(false) is { } first)
         {
             return new(gateways[first], await asked[first].ConfigureAwait(false));
         }

@@ -2,8 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Api;
 

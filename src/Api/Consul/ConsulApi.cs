@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

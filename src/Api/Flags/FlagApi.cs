@@ -5,7 +5,9 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

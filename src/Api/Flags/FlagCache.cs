@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -1,6 +1,8 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

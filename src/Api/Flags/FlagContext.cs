@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Api;
 

@@ -1,5 +1,5 @@
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

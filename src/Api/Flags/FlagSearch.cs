@@ -1,6 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Api;
 

@@ -1,7 +1,8 @@
 using System.Collections.ObjectModel;
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

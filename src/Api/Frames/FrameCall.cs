@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 
 namespace Quicksilver.Api;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 
 namespace Quicksilver.Api;
 

@@ -23,7 +23,7 @@ internal sealed class FrameSender
         _features.Set(connection);
         _features.Set(tls);
         var request = new HttpRequestFeature { Method = HttpMethods.Post, Scheme = scheme, Headers = { Authorization = authorization } };
-        request.Headers[Model.RenewedToken.PrincipalHeader] = principal;
+        request.Headers[Core.RenewedToken.PrincipalHeader] = principal;
         _features.Set<IHttpRequestFeature>(request);
     }
 
@@ -32,7 +32,7 @@ internal sealed class FrameSender
         new HttpConnectionFeature { RemoteIpAddress = upgrade.Connection.RemoteIpAddress, RemotePort = upgrade.Connection.RemotePort },
         new TlsConnectionFeature { ClientCertificate = upgrade.Connection.ClientCertificate },
         upgrade.Request.Scheme,
-        upgrade.Request.Headers[Model.RenewedToken.PrincipalHeader],
+        upgrade.Request.Headers[Core.RenewedToken.PrincipalHeader],
         upgrade.Request.Headers.Authorization);
 
     public FrameSender WithToken(string token) => new(_connection, _tls, _scheme, _principal, $"Bearer {token}");

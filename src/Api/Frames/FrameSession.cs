@@ -4,8 +4,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 
 namespace Quicksilver.Api;
 

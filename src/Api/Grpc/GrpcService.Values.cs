@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

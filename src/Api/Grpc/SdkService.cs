@@ -1,12 +1,12 @@
 using Grpc.Core;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using GetManyRequest = Quicksilver.Client.Protocol.GetManyRequest;
-using HistoryRequest = Quicksilver.Client.Protocol.HistoryRequest;
-using ScanRequest = Quicksilver.Client.Protocol.ScanRequest;
-using WatchRequest = Quicksilver.Client.Protocol.WatchRequest;
+using GetManyRequest = Quicksilver.Core.Protocol.GetManyRequest;
+using HistoryRequest = Quicksilver.Core.Protocol.HistoryRequest;
+using ScanRequest = Quicksilver.Core.Protocol.ScanRequest;
+using WatchRequest = Quicksilver.Core.Protocol.WatchRequest;
 
 namespace Quicksilver.Api;
 

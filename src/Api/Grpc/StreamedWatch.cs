@@ -1,7 +1,6 @@
 using Grpc.Core;
-using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;
@@ -10,7 +9,7 @@ namespace Quicksilver.Api;
 internal sealed class StreamedWatch(IApiNode node, NodeCaller caller, ServerCallContext context)
 {
     /// <summary>Returns the last answer, which is the only one if the client takes no parts.</summary>
-    public async ValueTask<WatchAnswer> AnswerAsync(KeyspaceId keyspace, Contracts.WatchRequest request)
+    public async ValueTask<WatchAnswer> AnswerAsync(KeyspaceId keyspace, Core.WatchRequest request)
     {
         var cancellation = context.CancellationToken;
         if (context is IPartSender { TakesParts: true } parts && request.After is { } cursor && caller.Node is ILocalWatches watches)

@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using System.IO.Hashing;
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

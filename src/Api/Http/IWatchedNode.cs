@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

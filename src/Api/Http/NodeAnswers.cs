@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

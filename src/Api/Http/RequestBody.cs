@@ -4,8 +4,7 @@ using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
 namespace Quicksilver.Api;
 

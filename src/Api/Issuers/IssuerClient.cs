@@ -2,6 +2,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;

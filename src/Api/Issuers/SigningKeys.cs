@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Quicksilver.Policies;
+using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 

@@ -3,8 +3,8 @@ using System.Text.Json;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;

@@ -2,7 +2,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quicksilver.Cli.Import;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;

@@ -1,6 +1,6 @@
 using System.Text;
 using Quicksilver.Cli.Import;
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Apply;
 

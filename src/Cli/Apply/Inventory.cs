@@ -1,5 +1,5 @@
 using System.IO.Hashing;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;

@@ -1,11 +1,12 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;
 
 /// <summary>What the last run has done with a key.</summary>
 /// <param name="Value">See <see cref="ValueOf"/>; 0 if the key was removed from the files.</param>
-/// <param name="Input">As <see cref="Client.ApplyMark.Input"/>.</param>
+/// <param name="Input">As <see cref="Core.ApplyMark.Input"/>.</param>
 internal readonly record struct AppliedKey(uint Value, string Input)
 {
     public bool IsRemoved => Value == 0;

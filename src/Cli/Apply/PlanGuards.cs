@@ -1,8 +1,8 @@
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Apply;
 

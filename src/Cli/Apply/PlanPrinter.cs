@@ -6,6 +6,7 @@ using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Apply;

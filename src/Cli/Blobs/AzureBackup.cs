@@ -5,7 +5,7 @@ using Azure.Storage;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
 using Azure.Storage.Blobs.Specialized;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Blobs;

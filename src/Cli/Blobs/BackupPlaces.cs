@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Cli.Blobs;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Cli.Blobs;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.CommandLine;
 

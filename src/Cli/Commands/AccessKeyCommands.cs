@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using static Quicksilver.Cli.Wording.English;
 

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli.Blobs;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Streams;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

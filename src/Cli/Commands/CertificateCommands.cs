@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -31,7 +32,7 @@ internal static class CertificateCommands
                 var authority = CertificateAuthority.Create(parsed.GetRequiredValue(directory), parsed.GetRequiredValue(cluster), TimeProvider.System);
                 if (run.Json)
                 {
-                    Show(run, Path.Combine(authority.Directory, CertificateAuthority.CertificateFile));
+                    Show(run, Path.Combine(authority.Directory, CertificateFiles.AuthorityFile));
                 }
                 else
                 {
@@ -131,7 +132,7 @@ internal static class CertificateCommands
     /// <summary>Without the authority's key, it throws with the way in which the directory's certificate is renewed.</summary>
     private static CertificateAuthority OpenToRenew(string directory, string[] names, Func<X509Certificate2, string?, string> advise)
     {
-        if (Directory.Exists(directory) && !File.Exists(Path.Combine(directory, CertificateAuthority.KeyFile)))
+        if (Directory.Exists(directory) && !File.Exists(Path.Combine(directory, CertificateFiles.AuthorityKeyFile)))
         {
             var named = names.Select(name => Path.Combine(directory, $"{name}.pem")).Where(File.Exists);
             if (named.Concat(Files(directory)).FirstOrDefault(file => NameIn(file) is not null) is { } held)
@@ -146,8 +147,8 @@ internal static class CertificateCommands
 
     /// <summary>On a machine of <c>quicksilver init</c>, the node reads node.pem, whatever its name is.</summary>
     private static string FileNameOf(string directory, string name) =>
-        RenewedFiles.FindCertificates(Path.Combine(directory, "node.pem")) is [var own, ..]
-        && CertificateSigning.RenewsItself(own) && PeerName.Of(own)?.Name.Value == name
+        PeerCertificate.FindAll(Path.Combine(directory, "node.pem")) is [var own, ..]
+        && CertificateFields.RenewsItself(own) && PeerName.Of(own)?.Name.Value == name
             ? "node"
             : name;
 
@@ -156,12 +157,12 @@ internal static class CertificateCommands
         var authority = OpenToRenew(directory, names, CertificateAdvice.AfterExpiry);
         var files = names.Length > 0
             ? names.Select(name => Path.Combine(directory, $"{FileNameOf(directory, name)}.pem"))
-            : Files(directory).Where(file => Path.GetFileName(file) == CertificateAuthority.CertificateFile || NameIn(file) is not null);
+            : Files(directory).Where(file => Path.GetFileName(file) == CertificateFiles.AuthorityFile || NameIn(file) is not null);
 
         // The authority first: nothing that it makes outlives it.
-        foreach (var file in files.OrderBy(file => Path.GetFileName(file) != CertificateAuthority.CertificateFile))
+        foreach (var file in files.OrderBy(file => Path.GetFileName(file) != CertificateFiles.AuthorityFile))
         {
-            if (Path.GetFileName(file) == CertificateAuthority.CertificateFile)
+            if (Path.GetFileName(file) == CertificateFiles.AuthorityFile)
             {
                 authority.RenewAuthority();
                 if (run.Json)
@@ -195,7 +196,7 @@ internal static class CertificateCommands
 
     private static int ReplaceKeys(string directory, string[] names, TimeSpan life, Invocation run)
     {
-        if (names.Length == 0 || names.Contains(Path.GetFileNameWithoutExtension(CertificateAuthority.CertificateFile)))
+        if (names.Length == 0 || names.Contains(Path.GetFileNameWithoutExtension(CertificateFiles.AuthorityFile)))
         {
             throw new ArgumentException("--new-key needs the names of nodes or applications. To replace the authority, use qs certificates init --from.");
         }
@@ -251,7 +252,7 @@ internal static class CertificateCommands
             return;
         }
 
-        var isAuthority = Path.GetFileName(file) == CertificateAuthority.CertificateFile;
+        var isAuthority = Path.GetFileName(file) == CertificateFiles.AuthorityFile;
         foreach (var certificate in isAuthority ? certificates : certificates.Take(1))
         {
             var name = CertificateAuthority.NameIn(certificate) ?? (isAuthority ? $"authority of {certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}" : "not of a Quicksilver cluster");
@@ -278,5 +279,5 @@ internal static class CertificateCommands
     }
 
     private static X509Certificate2Collection AuthoritiesBeside(string file) =>
-        RenewedFiles.FindCertificates(CertificateFiles.Of(file).Authorities);
+        PeerCertificate.FindAll(CertificateFiles.Of(file).Authorities);
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Core;
 using Quicksilver.Dashboard;
 using Quicksilver.Model;
 

@@ -1,5 +1,5 @@
-using Quicksilver.Flags;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -6,6 +6,7 @@ using Quicksilver.Cli.Export;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -7,7 +7,8 @@ using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 using Register = System.Func<System.CommandLine.Command, System.Func<System.CommandLine.ParseResult, Quicksilver.Cli.Invocation, System.Threading.Tasks.Task<int>>, System.CommandLine.Command>;
 

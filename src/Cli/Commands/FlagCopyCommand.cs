@@ -4,7 +4,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Differences;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Rollouts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -3,8 +3,7 @@ using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
-using Quicksilver.Flags;
-using Quicksilver.Model;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Cli.Commands;
 

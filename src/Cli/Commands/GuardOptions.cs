@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Net;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Trust;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

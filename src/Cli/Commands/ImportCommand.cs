@@ -3,7 +3,7 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Streams;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -31,7 +32,7 @@ internal static class JoinCommand
             using var credentials = Credentials.Read(run.Credentials ?? throw new ArgumentException(
                 "This needs --credentials. An administrator makes those of region eu with: qs access add region.eu --output eu.key"));
             var (place, holder) = (parsed.GetRequiredValue(directory), HolderOf(parsed.GetValue(name), credentials.Principal));
-            if (File.Exists(Path.Combine(place, CertificateAuthority.KeyFile)))
+            if (File.Exists(Path.Combine(place, CertificateFiles.AuthorityKeyFile)))
             {
                 throw new ArgumentException($"'{place}' has an authority, whose files must not be replaced. Choose another --directory.");
             }
@@ -43,9 +44,9 @@ internal static class JoinCommand
             }
 
             var named = parsed.GetValue(hosts) is [_, ..] given ? given
-                : File.Exists(file) ? CertificateSigning.HostsOf(CertificateAuthority.ReadAll(file)[0])
+                : File.Exists(file) ? CertificateFields.HostsOf(CertificateAuthority.ReadAll(file)[0])
                 : [];
-            using var old = RenewedFiles.FindCertificates(file).FirstOrDefault();
+            using var old = PeerCertificate.FindAll(file).FirstOrDefault();
             var ownKey = OwnKeyFor(key, credentials);
             using var machine = (ECDsa)Pem.ReadKey(ownKey);
             using var endorser = (ECDsa)Pem.ReadKey(credentials.PrivateKeyPem);
@@ -58,7 +59,7 @@ internal static class JoinCommand
 
             // For an application, the hub signs for the key of the credentials.
             using var made = Pem.RequireCertificates(answer.Certificates[holder])[0];
-            var isOwn = CertificateSigning.IsOf(made, machine);
+            var isOwn = CertificateFields.IsOf(made, machine);
             var signed = isOwn ? ownKey : credentials.PrivateKeyPem;
             PrivateFiles.CreateDirectory(place);
             var notes = isOwn
@@ -66,7 +67,7 @@ internal static class JoinCommand
                     + CertificateNotes.Line(CertificateNotes.Gateway, string.Join(',', run.Gateways))
                 : "";
             new RenewedFiles(notes + answer.Certificates[holder], answer.Authorities, signed).Install(CertificateFiles.Of(file));
-            if (old is not null && CertificateSigning.FindMissingHosts(made, CertificateSigning.HostsOf(old)) is [_, ..] lost)
+            if (old is not null && CertificateFields.FindMissingHosts(made, CertificateFields.HostsOf(old)) is [_, ..] lost)
             {
                 run.Warn(
                     $"the certificate no longer names {string.Join(", ", lost)}. To keep a host, repeat this with a --host for each one.");
@@ -104,7 +105,7 @@ internal static class JoinCommand
         }
 
         var holder = AccessCommands.Check(name ?? principal);
-        return $"{holder}.pem" == CertificateAuthority.CertificateFile
+        return $"{holder}.pem" == CertificateFiles.AuthorityFile
             ? throw new ArgumentException($"The name '{holder}' is taken by the files of the authority. Use another one.")
             : holder;
     }

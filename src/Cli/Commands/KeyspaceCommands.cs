@@ -3,6 +3,7 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -3,7 +3,8 @@ using System.Globalization;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,6 +1,7 @@
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

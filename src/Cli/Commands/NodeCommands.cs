@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Shards;
-using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,5 +1,5 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

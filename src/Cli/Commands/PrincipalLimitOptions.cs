@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

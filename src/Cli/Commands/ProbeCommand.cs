@@ -4,8 +4,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -2,8 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using Quicksilver.Api;
 using Quicksilver.Cli.Trust;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

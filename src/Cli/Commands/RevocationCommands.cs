@@ -2,8 +2,9 @@ using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

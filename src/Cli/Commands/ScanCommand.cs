@@ -2,8 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Client;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

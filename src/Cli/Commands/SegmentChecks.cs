@@ -1,6 +1,7 @@
 using Quicksilver.Api;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -4,7 +4,8 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;

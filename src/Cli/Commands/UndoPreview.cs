@@ -4,7 +4,8 @@ using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Commands;
 

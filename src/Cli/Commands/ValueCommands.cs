@@ -2,12 +2,13 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Cli.Ndjson;
 
 namespace Quicksilver.Cli.Commands;
 

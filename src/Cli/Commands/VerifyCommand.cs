@@ -2,8 +2,7 @@ using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Cli.Wording;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

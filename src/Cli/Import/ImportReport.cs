@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Quicksilver.Cli.Wording;
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

@@ -1,5 +1,5 @@
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;

@@ -6,6 +6,7 @@ using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;

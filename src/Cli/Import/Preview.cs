@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;

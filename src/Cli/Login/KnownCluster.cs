@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Login;
 

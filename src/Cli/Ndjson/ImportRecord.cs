@@ -35,7 +35,7 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
     /// <summary>Many sources write an earlier time for "never": the zero of their clock, in any time zone.</summary>
     public static readonly DateTimeOffset FirstExpiry = DateTimeOffset.UnixEpoch.AddDays(2);
 
-    /// <inheritdoc cref="Client.ImportRow.LacksValue"/>
+    /// <inheritdoc cref="Core.ImportRow.LacksValue"/>
     public bool LacksValue { get; init; }
 
     /// <summary>Whether it is of get, scan or watch, which print a part of a keyspace. An export has neither revisions nor events.</summary>

@@ -4,6 +4,8 @@ using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Differences;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Rollouts;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Rollouts;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;

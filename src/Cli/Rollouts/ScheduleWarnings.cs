@@ -1,7 +1,8 @@
 using Quicksilver.Api;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;

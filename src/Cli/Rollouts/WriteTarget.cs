@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;

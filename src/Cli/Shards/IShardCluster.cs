@@ -1,5 +1,5 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Shards;

@@ -1,5 +1,4 @@
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Streams;
 

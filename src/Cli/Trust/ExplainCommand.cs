@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Trust;
 

@@ -1,5 +1,4 @@
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Trust;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Trust;
 

@@ -1,7 +1,8 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Trust;
 

@@ -1,5 +1,5 @@
 using Quicksilver.Cli.Import;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Wording;

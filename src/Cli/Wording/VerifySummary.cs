@@ -1,4 +1,4 @@
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using static Quicksilver.Cli.Wording.English;
 
 namespace Quicksilver.Cli.Wording;

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Serialization.Configuration;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -81,7 +81,7 @@ internal sealed partial class GatewayConnection(
                 connection.Use(next => context => HoldAsync(context, next));
                 if (options.Transport is { } transport)
                 {
-                    connection.UsePeerTls(transport, GatewayProbe.JudgeGateway);
+                    connection.UsePeerTls(transport, Probe.JudgeGateway);
                 }
             }))
             .AddClusterConnectionLostHandler((_, _) => Drop()));

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
 
@@ -10,15 +11,10 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
     /// <summary>A gateway that has accepted so many probes and answered none is busy. Each further one costs it a handshake.</summary>
     private const int MaxUnanswered = 2;
 
-    // Invariant: only this makes Orleans clients, so that the trimmer can remove them. It fails before any loop would retry.
-    private readonly Func<FoundGateway, IGatewayConnection> _create = OrleansTransport.IsSupported
-        ? found => new GatewayConnection(
-            found.Gateway!, found.Probe!.Endpoint!, found.Probe.Hello!, found.Probe.IsSecured ? options : options with { Transport = null },
-            StartClock.Unpaused(time), loggers)
-        : throw OrleansTransport.Unsupported("Administration and backups of Quicksilver need it: use qs, or remove that setting.");
-
     /// <inheritdoc/>
-    public IGatewayConnection Create(FoundGateway found) => _create(found);
+    public IGatewayConnection Create(FoundGateway found) => new GatewayConnection(
+        found.Gateway!, found.Probe!.Endpoint!, found.Probe.Hello!, found.Probe.IsSecured ? options : options with { Transport = null },
+        StartClock.Unpaused(time), loggers);
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
@@ -27,7 +23,7 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
         var asked = gateways.Select(gateway => ProbeAsync(GatewayAddress.Parse(gateway), enough.Token)).ToList();
         try
         {
-            return await FirstAsync(asked, options.PreferenceGrace, time, enough.Token).ConfigureAwait(false) is { } first
+            return await Probe.FirstAsync(asked, options.PreferenceGrace, time, enough.Token).ConfigureAwait(false) is { } first
                 ? new(gateways[first], await asked[first].ConfigureAwait(false))
                 : Nobody(gateways, [.. asked.Select(probe => probe.Result)]);
         }
@@ -57,39 +53,6 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
             IsStarting = Array.Exists(probes, probe => probe.Starting is not null),
         };
     }
-
-    /// <summary>
-    /// Index of the answer to go by, or null where no gateway answers. Once one has answered, those before it have the grace to do so, too.
-    /// Throws what an answer threw.
-    /// </summary>
-    internal static async Task<int?> FirstAsync(IReadOnlyList<Task<Probe>> answers, TimeSpan grace, TimeProvider time, CancellationToken stop)
-    {
-        Task? over = null;
-        while (true)
-        {
-            // Taken before the answers are read: one that comes in between ends the wait at once.
-            var pending = answers.Where(answer => !answer.IsCompleted).ToList<Task>();
-            var mayWait = over is not { IsCompleted: true };
-            for (var i = 0; i < answers.Count && (answers[i].IsCompleted || !mayWait); i++)
-            {
-                if (answers[i].IsCompleted && IsGateway(await answers[i].ConfigureAwait(false)))
-                {
-                    return i;
-                }
-            }
-
-            if (pending.Count == 0)
-            {
-                return null;
-            }
-
-            var hasAnswer = answers.Any(answer => answer.IsCompletedSuccessfully && IsGateway(answer.Result));
-            over ??= hasAnswer ? Task.Delay(grace, time, stop) : null;
-            await Task.WhenAny(over is null ? pending : [.. pending, over]).ConfigureAwait(false);
-        }
-    }
-
-    private static bool IsGateway(Probe probe) => probe is { Result: ProbeResult.Quicksilver, Hello: not null, Endpoint: not null };
 
     /// <summary>
     /// Asks a gateway, and asks it again beside while there is no answer: a lost packet may hold up one connection, and not the next. The first that

@@ -1,57 +1,15 @@
 using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
-
-/// <summary>What a probe of a gateway found.</summary>
-public enum ProbeResult
-{
-    Unspecified = 0,
-    Quicksilver = 1,
-
-    /// <summary>Nothing listens there, or the name does not resolve.</summary>
-    Refused = 2,
-
-    /// <summary>Something accepted the connection and did not answer in time.</summary>
-    Silent = 3,
-
-    /// <summary>Something answered that is not a Quicksilver gateway.</summary>
-    SomethingElse = 4,
-
-    /// <summary>It uses TLS, and one of the two sides refuses the certificate of the other, or its lack of one.</summary>
-    Closed = 5,
-}
-
-/// <summary>Answer of a probe.</summary>
-/// <param name="Hello">What the gateway says of itself; null unless the result is Quicksilver.</param>
-/// <param name="Detail">For people.</param>
-/// <param name="Endpoint">The address that answered, one of those the name stands for; null where none did.</param>
-public sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Detail, IPEndPoint? Endpoint = null)
-{
-    /// <summary>Whether it was asked over TLS.</summary>
-    internal bool IsSecured { get; init; }
-
-    /// <summary>True if the other side did not complete the TLS handshake, and showed no certificate.</summary>
-    internal bool LacksTls { get; init; }
-
-    /// <summary>True if the node has said that the address is its own, so that no other node answers there.</summary>
-    internal bool IsDirect { get; init; }
-
-    /// <summary>True if the node has said that the caller's certificate is revoked.</summary>
-    internal bool IsRevoked { get; init; }
-
-    /// <summary>What the node does or waits for, if it runs and has not finished its start; else null.</summary>
-    internal string? Starting { get; init; }
-}
 
 /// <summary>
 /// Asks a gateway who it is, before any Orleans client is made: only this gives a clear answer for a mistyped port, a wrong
 /// cluster, or something that is no gateway at all.
 /// </summary>
-public static class GatewayProbe
+internal static class GatewayProbe
 {
     /// <summary>No more addresses of one name are asked.</summary>
     private const int MaxAddresses = 16;
@@ -62,9 +20,6 @@ public static class GatewayProbe
     /// </summary>
     public static Task<Probe> AskAsync(string host, int port, TimeSpan timeout, TimeProvider time, CancellationToken cancellation) =>
         AskAsync(host, port, timeout, time, transport: null, cancellation);
-
-    /// <summary>Only nodes answer at gateways.</summary>
-    internal static string? JudgeGateway(PeerName peer) => peer.IsNode ? null : $"{peer} is not a node";
 
     /// <param name="accepted">Is called for each connection that the other side accepts.</param>
     internal static async Task<Probe> AskAsync(
@@ -140,7 +95,7 @@ public static class GatewayProbe
             accepted?.Invoke();
             PeerName? name = null;
             var shown = transport?.Current;
-            var stream = await PeerStream.ConnectAsync(client.Client, transport, peer => JudgeGateway(name = peer), stop).ConfigureAwait(false);
+            var stream = await PeerStream.ConnectAsync(client.Client, transport, peer => Probe.JudgeGateway(name = peer), stop).ConfigureAwait(false);
             await using var closing = stream.ConfigureAwait(false);
 
             await stream.WriteAsync(RequestOf(isSecured: transport is not null), stop).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Text;
+using Quicksilver.Core;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>
 /// What the gateway port answers in place of a <see cref="GatewayHello"/> while its node starts: the magic number, one line of text, and a line feed.

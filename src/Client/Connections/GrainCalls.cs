@@ -1,10 +1,10 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>Asks the node behind a gateway, through its grains.</summary>
-internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
+internal sealed class GrainCalls(IGrainFactory grains) : IGatewayCalls
 {
     private readonly GrainReferences<IShardGrain> _shards = new(grains);
     private readonly GrainReferences<IKeyspaceGrain> _keyspaces = new(grains);
@@ -14,6 +14,13 @@ internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
 
     /// <inheritdoc/>
     public ValueTask<AnswerContext> PingAsync() => grains.GetGrain<IClusterGrain>(0).Ping();
+
+    /// <inheritdoc/>
+    public Task<NodeHealth> HealthAsync() => grains.GetGrain<IClusterGrain>(0).Health().AsTask();
+
+    /// <inheritdoc/>
+    public Task<string?> ReportAsync(KeyspaceName keyspace, ReaderReport report) =>
+        grains.GetGrain<IReportGrain>(0).Take(keyspace, report).AsTask();
 
     /// <inheritdoc/>
     public ValueTask<ResolveAnswer> ResolveAsync(KeyspaceName name, ReadRequirement requirement, CancellationToken cancellation) =>

@@ -2,6 +2,7 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
 using Orleans.Serialization.TypeSystem;
 
 namespace Quicksilver.Client;
@@ -30,7 +31,8 @@ internal sealed class SharedSerializer
             if (_scan is null || !_scan.Parts.SequenceEqual(Parts()))
             {
                 // The scan loads assemblies, so they are listed after it.
-                var found = new ServiceCollection().AddSerializer();
+                var found = new ServiceCollection().AddSerializer().AddSingleton<ITypeConverter, PayloadName>()
+                    .Configure<TypeManifestOptions>(options => options.AllowedTypes.Add(PayloadName.TypeName));
                 _scan = new(Parts());
                 _scan.Services.Add(found).Replace(ServiceDescriptor.Singleton(_scan.ConverterOf));
             }

@@ -1,6 +1,6 @@
 using Orleans.Serialization.Cloning;
 using Orleans.Serialization.Codecs;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -12,7 +12,7 @@ namespace Quicksilver.Client;
 /// process here than there.
 /// Safe for concurrent use.
 /// </summary>
-public sealed partial class WriteLink : ILink
+internal sealed partial class WriteLink : IWriteLink
 {
     /// <summary>How long a gateway may take to be there, and to say which cluster it is of.</summary>
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);

@@ -1,7 +1,8 @@
 using Orleans.Concurrency;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>Takes the reports of clients and embedded replicas (key: 0).</summary>
 [Alias("qs.IReport")]

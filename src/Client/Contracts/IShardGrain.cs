@@ -1,14 +1,14 @@
 using Orleans.Concurrency;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>
 /// One shard of a keyspace (key: <see cref="ShardId.ToGrainKey"/>). It runs on every silo, so a call is served by the silo the
 /// caller is connected to; it holds no state and owns nothing.
 /// </summary>
 [Alias("qs.IShard")]
-public interface IShardGrain : IGrainWithIntegerKey, IExternalContract
+internal interface IShardGrain : IGrainWithIntegerKey, IExternalContract
 {
     /// <summary>Reads many keys of the keyspace from one View.</summary>
     [Alias("GetMany"), AlwaysInterleave]

@@ -1,31 +1,17 @@
 using System.Buffers;
-using System.Text.Json.Serialization;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Cloning;
 using Orleans.Serialization.Codecs;
 using Orleans.Serialization.WireProtocol;
+using Quicksilver.Core;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
-
-/// <summary>
-/// Bytes in a grain call, without boxing, reference tracking or copies on local calls (a plain
-/// <see cref="ReadOnlyMemory{T}"/> argument has all three). Whoever makes one gives the bytes away: they must never change
-/// afterwards and their array must not go back to a pool.
-/// </summary>
-[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
-public readonly struct Payload(ReadOnlyMemory<byte> memory)
-{
-    public ReadOnlyMemory<byte> Memory { get; } = memory;
-
-    public ReadOnlySpan<byte> Span => Memory.Span;
-
-    public int Length => Memory.Length;
-}
+namespace Quicksilver.Client;
 
 /// <summary>Wire form of <see cref="Payload"/>: one length-prefixed field.</summary>
 [RegisterSerializer]
-public sealed class PayloadCodec : IFieldCodec<Payload>
+internal sealed class PayloadCodec : IFieldCodec<Payload>
 {
     public void WriteField<TBufferWriter>(ref Writer<TBufferWriter> writer, uint fieldIdDelta, Type? expectedType, Payload value)
         where TBufferWriter : IBufferWriter<byte>
@@ -52,7 +38,7 @@ public sealed class PayloadCodec : IFieldCodec<Payload>
 
 /// <summary>A payload is immutable, so a copy is itself.</summary>
 [RegisterCopier]
-public sealed class PayloadCopier : IDeepCopier<Payload>, IOptionalDeepCopier
+internal sealed class PayloadCopier : IDeepCopier<Payload>, IOptionalDeepCopier
 {
     public Payload DeepCopy(Payload input, CopyContext context) => input;
 

@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>A caller that will soon lose its access.</summary>
 /// <param name="IsOfCertificate">True if its certificate expires, and false if its rights do.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>What uses the disk of a node, in bytes of files. Recent writes count only as write-ahead log.</summary>
 /// <param name="DataBytes">Keys and values, including deleted ones whose space is not reclaimed yet.</param>
@@ -8,7 +8,7 @@ namespace Quicksilver.Contracts;
 /// <param name="ArchivedBytes">The directories <c>set-aside-*</c> and <c>quarantined-*</c>, which only an operator deletes.</param>
 /// <param name="ChangeLogKeptBecause">Why the change log is not shorter, for people; null until the node has checked it.</param>
 [GenerateSerializer, Immutable, Alias("qs.DiskUsage")]
-public sealed record DiskUsage(
+internal sealed record DiskUsage(
     [property: Id(0)] long DataBytes,
     [property: Id(1)] long ChangeLogBytes,
     [property: Id(2)] long RaftLogBytes,

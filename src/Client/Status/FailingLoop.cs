@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>Periodic work of a node that keeps failing.</summary>
 /// <param name="Effect">What an operator has to expect meanwhile. The node says it, because the reader may not know the loop.</param>

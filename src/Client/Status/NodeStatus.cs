@@ -1,22 +1,11 @@
-using Orleans.Concurrency;
+using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
-
-/// <summary>Role of a node. On the wire: explicit numbers, append-only.</summary>
-public enum NodeRole : byte
-{
-    Unspecified = 0,
-
-    /// <summary>Raft member with the full state.</summary>
-    Hub = 1,
-
-    /// <summary>Has every key, and in a region without shards every value; no vote.</summary>
-    Replica = 2,
-}
+namespace Quicksilver.Client;
 
 /// <summary>Raft role of a hub node. On the wire: explicit numbers, append-only.</summary>
-public enum RaftRole : byte
+internal enum RaftRole : byte
 {
     /// <summary>Not a hub node.</summary>
     None = 0,
@@ -28,52 +17,11 @@ public enum RaftRole : byte
     Candidate = 3,
 }
 
-/// <summary>What a node is doing, for programs. On the wire: explicit numbers, append-only.</summary>
-public enum NodeCondition : byte
-{
-    Unspecified = 0,
-
-    Leading = 1,
-    Following = 2,
-
-    /// <summary>A hub member that knows no leader.</summary>
-    NoLeader = 3,
-
-    Pulling = 4,
-
-    /// <summary>Receives or installs a snapshot.</summary>
-    Bootstrapping = 5,
-
-    Connecting = 6,
-
-    /// <summary>Connected, and something keeps it from pulling at the moment.</summary>
-    Retrying = 7,
-
-    Disconnected = 8,
-
-    /// <summary>Does not pull any more by itself.</summary>
-    Stopped = 9,
-
-    /// <summary>Takes no new data until there is room.</summary>
-    DiskFull = 10,
-
-    StorageFailed = 11,
-
-    /// <summary>Damage was found on its disk.</summary>
-    Corrupted = 12,
-
-    /// <summary>An operator has paused its replication.</summary>
-    Paused = 13,
-
-    /// <summary>Has heard of a restore of the hub: serves reads, and takes no writes. See <see cref="NodeStatus.Restore"/>.</summary>
-    Fenced = 20,
-}
-
 /// <summary>A snapshot that a node receives.</summary>
 /// <param name="ReceivedBytes">Since the process began with it.</param>
 /// <param name="ExpectedBytes">About as many as it has in all.</param>
 [GenerateSerializer, Immutable, Alias("qs.CopyStatus")]
-public sealed record CopyStatus([property: Id(0)] NodeId Source, [property: Id(1)] long ReceivedBytes, [property: Id(2)] long ExpectedBytes)
+internal sealed record CopyStatus([property: Id(0)] NodeId Source, [property: Id(1)] long ReceivedBytes, [property: Id(2)] long ExpectedBytes)
 {
     /// <summary>About the part that is received, 0 to 1; null if it is not known.</summary>
     [Id(3)] internal double? Share { get; init; }
@@ -89,7 +37,7 @@ public sealed record CopyStatus([property: Id(0)] NodeId Source, [property: Id(1
 /// <param name="Since">The end of the last of them; null for none.</param>
 /// <param name="Damage">What was found and is not repaired yet; null for nothing.</param>
 [GenerateSerializer, Immutable, Alias("qs.ScrubStatus")]
-public sealed record ScrubStatus([property: Id(0)] long Passes, [property: Id(1)] TimeSpan? Since, [property: Id(2)] string? Damage)
+internal sealed record ScrubStatus([property: Id(0)] long Passes, [property: Id(1)] TimeSpan? Since, [property: Id(2)] string? Damage)
 {
     /// <summary>About the part of the running pass that is done, 0 to 1; null if none has run for long.</summary>
     [Id(3)] internal double? Share { get; init; }
@@ -101,7 +49,7 @@ public sealed record ScrubStatus([property: Id(0)] long Passes, [property: Id(1)
 /// <param name="Gateway">Where the child's cluster can be reached, as the child says: <c>host:port</c>. Empty for a replica in an application's process.</param>
 /// <param name="Revision">How far the child has told that it is.</param>
 [GenerateSerializer, Immutable, Alias("qs.ChildStatus")]
-public sealed record ChildStatus(
+internal sealed record ChildStatus(
     [property: Id(0)] NodeId Node,
     [property: Id(1)] RegionName Region,
     [property: Id(2)] string Gateway,
@@ -126,7 +74,7 @@ public sealed record ChildStatus(
 /// <param name="Oldest">First revision that is still in its change log.</param>
 /// <param name="Keyspaces">Patterns of the keyspaces that it holds, see <see cref="Subscription"/>; null for all.</param>
 [GenerateSerializer, Immutable, Alias("qs.NodeStatus")]
-public sealed record NodeStatus(
+internal sealed record NodeStatus(
     [property: Id(0)] NodeId Node,
     [property: Id(1)] NodeRole Role,
     [property: Id(2)] RegionName Region,
@@ -198,7 +146,7 @@ public sealed record NodeStatus(
     [Id(70)]
     public HeardRestore? Restore { get; init; }
 
-    /// <inheritdoc cref="OpenPullAnswer.Dismissed"/>
+    /// <summary>The histories of restores that an operator has declared mistakes. Null for none.</summary>
     [Id(71)]
     public HistoryId[]? DismissedRestores { get; init; }
 
@@ -290,7 +238,7 @@ public sealed record NodeStatus(
     [Id(151)]
     internal RevokedNode[]? RevokedNodes { get; init; }
 
-    /// <summary>How the node was set up, for <see cref="SetupAdvice"/>. Null if by hand.</summary>
+    /// <summary>How the node was set up, for <c>SetupAdvice</c>. Null if by hand.</summary>
     [Id(152)]
     internal string? Setup { get; init; }
 
@@ -310,7 +258,7 @@ public sealed record NodeStatus(
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>
 /// <param name="Silent">Names of nodes that are members and did not answer.</param>
 [GenerateSerializer, Immutable, Alias("qs.ClusterStatus")]
-public sealed record ClusterStatus(
+internal sealed record ClusterStatus(
     [property: Id(0)] AnswerContext Context,
     [property: Id(1)] NodeStatus[] Nodes,
     [property: Id(2)] string[] Silent)
@@ -326,34 +274,4 @@ internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id
 {
     /// <summary>True for a hub member that cannot start until it is repaired.</summary>
     public bool AwaitsRepair => KnownTexts.AwaitsRepair(Step, Node.Value);
-}
-
-/// <summary>Whether a node should be asked at all.</summary>
-/// <param name="Context">As <see cref="IClusterGrain.Ping"/> says it.</param>
-/// <param name="NotReady">Why the node should get no traffic, as its readiness over HTTP says it, or that it is a hub member without a leader; null if it may.</param>
-[GenerateSerializer, Immutable, Alias("qs.NodeHealth")]
-public sealed record NodeHealth([property: Id(0)] AnswerContext Context, [property: Id(1)] string? NotReady)
-{
-    /// <summary>The name of the node.</summary>
-    [Id(20)] internal string? Node { get; init; }
-
-    /// <summary>Why the node may lack changes.</summary>
-    [Id(21)] internal Staleness Staleness { get; init; }
-}
-
-/// <summary>What a client or a link asks of a cluster as a whole (key: 0). Runs on every silo and holds no state.</summary>
-[Alias("qs.ICluster")]
-public interface IClusterGrain : IGrainWithIntegerKey, IExternalContract
-{
-    /// <summary>Whose cluster it is, where the answering node stands, and the log time. Cheap: also the heartbeat of links.</summary>
-    [Alias("Ping"), AlwaysInterleave]
-    ValueTask<AnswerContext> Ping();
-
-    /// <summary>As <see cref="Ping"/>, and whether the node that answers is ready: what a client chooses among its gateways by. Cheap.</summary>
-    [Alias("Health"), AlwaysInterleave]
-    ValueTask<NodeHealth> Health();
-
-    /// <summary>Status of all nodes of this Orleans cluster.</summary>
-    [Alias("Status"), AlwaysInterleave]
-    Task<ClusterStatus> Status();
 }

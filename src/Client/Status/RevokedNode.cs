@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>A node whose certificate is revoked, as another node knows it.</summary>
 /// <param name="Key">The ID of the revoked key.</param>

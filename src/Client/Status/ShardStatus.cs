@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Client;
 
 /// <summary>The part that a node has in the shards of its region.</summary>
 /// <param name="Table">Revision of the region's shard table as the node has it; none if the region has no table.</param>
@@ -10,7 +10,7 @@ namespace Quicksilver.Contracts;
 /// <param name="Complete">Those of <paramref name="Owned"/> of which it has every value.</param>
 /// <param name="IsSettled">True if all its rows agree with <paramref name="Table"/>: it has every value that it is to keep, durably, and no others.</param>
 [GenerateSerializer, Immutable, Alias("qs.ShardStatus")]
-public sealed record ShardStatus(
+internal sealed record ShardStatus(
     [property: Id(0)] Revision Table,
     [property: Id(1)] int ShardCount,
     [property: Id(2)] int Copies,
@@ -55,7 +55,7 @@ public sealed record ShardStatus(
 /// <param name="Log">From the node's own change log.</param>
 /// <param name="Unavailable">Supplied by nobody.</param>
 [GenerateSerializer, Immutable, Alias("qs.ValueSources")]
-public sealed record ValueSources(
+internal sealed record ValueSources(
     [property: Id(0)] long Cache,
     [property: Id(1)] long Owner,
     [property: Id(2)] long Log,

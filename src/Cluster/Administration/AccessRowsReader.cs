@@ -1,6 +1,7 @@
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 internal static class AccessRowsReader
 {

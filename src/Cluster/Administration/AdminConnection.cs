@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// How tools reach a cluster: it owns the caller's certificate, all links, and the walk over the nodes. <see cref="ClusterInspector"/>,

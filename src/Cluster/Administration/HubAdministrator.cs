@@ -1,26 +1,24 @@
 using Microsoft.Extensions.Logging;
-using Newtonsoft.Json;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Who votes in the hub.</summary>
 /// <param name="Invited">Nodes that may become members whenever they ask; a member may be among them that is about to be rebuilt.</param>
-[GenerateSerializer, Alias("qs.HubMembership")]
-public sealed record HubMembership(
-    [property: Id(0)] NodeId Leader,
-    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<HubMemberInfo> Members,
-    [property: Id(2), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<HubMemberInfo> Invited);
+internal sealed record HubMembership(
+    NodeId Leader,
+    IReadOnlyList<HubMemberInfo> Members,
+    IReadOnlyList<HubMemberInfo> Invited);
 
 /// <summary>What became of a transfer of the leadership.</summary>
 /// <param name="Leader">Who leads now.</param>
 /// <param name="Problem">Null where that is whom it was to be; else why not.</param>
-[GenerateSerializer, Alias("qs.HubTransfer")]
-public sealed record HubTransfer([property: Id(0)] NodeId Leader, [property: Id(1)] string? Problem);
+internal sealed record HubTransfer(NodeId Leader, string? Problem);
 
 /// <summary>Looks at the members of the hub, and changes them. Over gateways of hub nodes. For tools, not for a data path.</summary>
-public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
+internal sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
 {
     private const string LateAttempt = "An earlier attempt timed out and may still take effect: check 'qs hub list'.";
 

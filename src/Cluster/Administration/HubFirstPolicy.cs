@@ -1,6 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Goes to a hub node if one can be reached, else to any node that answers, and comes back to the hub. It leaves a hub node without a leader for one that has

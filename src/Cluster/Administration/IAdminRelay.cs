@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Core;
+
+namespace Quicksilver.Cluster;
 
 /// <summary>The node that a tool needs, if it is given the HTTP port of any node.</summary>
 internal enum AdminTarget

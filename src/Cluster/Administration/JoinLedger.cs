@@ -1,7 +1,9 @@
 using System.Text;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The <see cref="JoinRows"/> of machines, and the revocations, as the hub has them now.</summary>
 /// <param name="Revoked">The IDs of revoked keys.</param>

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>For the keyspaces that the first program to need them creates, such as those of access rights and guards.</summary>
 internal static class KeyspaceCreation

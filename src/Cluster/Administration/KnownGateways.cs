@@ -1,6 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Where a deployment can be asked how it is, as it was seen last. Safe for concurrent use.</summary>
 internal sealed class KnownGateways

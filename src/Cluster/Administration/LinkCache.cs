@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Core;
+
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Links to single gateways and to regions, each kept for a minute after its last use: to connect takes longer than to ask. Safe for concurrent use.

@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The newest access rows that a node knows. At a paused node they have the changes that its keyspace lacks.</summary>
 /// <param name="Rows">An <see cref="AccessRowBlock"/>.</param>

@@ -1,7 +1,9 @@
 using System.Text;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Writes a principal, and revokes in the same transaction the certificates that the hub may have signed for the keys that it drops.</summary>
 internal static class PrincipalChange

@@ -1,6 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Says that the gateways of a <see cref="ClusterWalk"/> come from a file, and that the user has not named them. Any of them leads into

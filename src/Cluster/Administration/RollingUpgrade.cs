@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Decides whether a running cluster can be upgraded to this build one node at a time. Installers ask before they stop a node.</summary>
 internal static class RollingUpgrade
@@ -24,7 +24,7 @@ internal static class RollingUpgrade
         var level = hub.Select(node => node.FeatureLevel).DefaultIfEmpty().Max();
         return level is > 0 and < FeatureLevels.LowestWritable && hub.Exists(node => node.SupportedFeatureLevel < FeatureLevels.Supported)
             ? $"the hub has feature level {level}. This version would raise it, which changes rights and guards. "
-                + "Take the steps of docs/reference/older-upgrades.md, and run 'qs hub upgrade' first."
+                + "Take the steps of docs/upgrade.md#from-a-version-before-07, and run 'qs hub upgrade' first."
             : null;
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How nodes and tools word a pause or a pin.</summary>
 internal static class SteeringText

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The files that a restore of the end of a backup needs: its newest state and the changes after it. Every run checks them, so the

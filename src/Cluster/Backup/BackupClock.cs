@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>A backup has only the hub's times. If they lie in the future, they were not the wall clock, and a time names no revision.</summary>
 internal static class BackupClock

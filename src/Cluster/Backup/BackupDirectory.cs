@@ -1,7 +1,8 @@
 using System.IO.Enumeration;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>A backup in a directory. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</summary>
 internal sealed class BackupDirectory(string directory) : IBackupPlace

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Whose writes a backup has, and up to which revision.</summary>
 internal sealed record BackupEnd(ClusterUuid Cluster, HistoryId History, Revision Revision)

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The gateways at which a run looks for the node that has its state.</summary>
 /// <param name="Connect">

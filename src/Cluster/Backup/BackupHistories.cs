@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The backups of one cluster over its restores. A restored hub reuses revisions, so its files are in a folder of their own, <c>restored-TIME</c>, below the

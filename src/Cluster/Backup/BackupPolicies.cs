@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The rows of the keyspaces of <see cref="KeptChanges"/> at one revision of a backup. Read without a store, by

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Hears how far a backup, its check or a restore is.</summary>
 /// <param name="OnStep">Gets what is being done, the part of it that is done or null, and its bytes so far.</param>

@@ -1,24 +1,24 @@
 using System.Globalization;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>A file of a backup that was read.</summary>
 /// <param name="Name">Of the file, without its directory.</param>
 /// <param name="Revision">Last revision in it.</param>
 /// <param name="Time">Of that revision.</param>
 /// <param name="Problem">Why it cannot be used; null where it is whole.</param>
-[GenerateSerializer, Immutable, Alias("qs.CheckedBackupFile")]
-public sealed record CheckedBackupFile(
-    [property: Id(0)] string Name,
-    [property: Id(1)] Revision Revision,
-    [property: Id(2)] DateTimeOffset Time,
-    [property: Id(3)] long Bytes,
-    [property: Id(4)] string? Problem);
+internal sealed record CheckedBackupFile(
+    string Name,
+    Revision Revision,
+    DateTimeOffset Time,
+    long Bytes,
+    string? Problem);
 
 /// <summary>Reads backups that <see cref="BackupWriter"/> made.</summary>
-public static class BackupReader
+internal static class BackupReader
 {
     /// <summary>Directory, within the data directory of a node, with what its hub is to be made of.</summary>
     internal const string RestoreDirectory = "restore";

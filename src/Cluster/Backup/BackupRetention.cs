@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Decides when a backup needs a new state, and deletes the files that are too old. The age of a state is that of its last change.</summary>
 internal static class BackupRetention

@@ -1,6 +1,6 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Lets a backup continue on a volume that is full of files which are no longer needed.</summary>
 internal static class BackupRoom

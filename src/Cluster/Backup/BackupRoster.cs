@@ -1,8 +1,8 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The file of a backup that names the nodes. <c>qs restore</c> asks them for later writes, and a restored hub misses the replicas that

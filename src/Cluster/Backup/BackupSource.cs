@@ -1,8 +1,9 @@
 using System.Globalization;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The node that a backup is taken from, and the name under which one run asks it.</summary>
 /// <param name="Text">Which node it is, for people.</param>

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>One run of a backup: writes what a node has, and the backup has not.</summary>
 /// <param name="onBytes">Hears how much of a file was written so far; null where nobody does.</param>

@@ -1,31 +1,30 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>What a backup has after a run.</summary>
 /// <param name="File">The file that was written; null where nothing had changed.</param>
 /// <param name="Revision">Everything up to here can be restored.</param>
 /// <param name="Time">Of the last change.</param>
 /// <param name="Bytes">Size of the file.</param>
-[GenerateSerializer, Immutable, Alias("qs.BackupRun")]
-public sealed record BackupRun(
-    [property: Id(0)] string? File,
-    [property: Id(1)] Revision Revision,
-    [property: Id(2)] DateTimeOffset Time,
-    [property: Id(3)] long Bytes)
+internal sealed record BackupRun(
+    string? File,
+    Revision Revision,
+    DateTimeOffset Time,
+    long Bytes)
 {
-    [field: NonSerialized] internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
+    internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
     /// <summary>After a state that was resumed: the file with what has changed since it, if anything has.</summary>
-    [field: NonSerialized] internal BackupRun? Later { get; init; }
+    internal BackupRun? Later { get; init; }
 
     /// <summary>Why the backup could not be restored before this run, which has therefore written a state; null if it could.</summary>
-    [field: NonSerialized] internal string? Repaired { get; init; }
+    internal string? Repaired { get; init; }
 
     /// <summary>The node that was read, as it was at the start of the run.</summary>
-    [field: NonSerialized] internal SourceDescription? Source { get; init; }
+    internal SourceDescription? Source { get; init; }
 
     /// <summary>Why the hub may have writes that the backup lacks; null if the node was in sync with a leader.</summary>
     internal string? Shortfall => Source is { } node && !(node.Age <= Diagnosis.MaxLag)
@@ -38,7 +37,7 @@ public sealed record BackupRun(
 /// Writes backups of a cluster: the state first, then only what changed since. Writes go on meanwhile. Any node can be asked, of the hub or
 /// of a region, that has all keyspaces.
 /// </summary>
-public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers)
+internal sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers)
 {
     /// <summary>How long the first gateway may take to answer. Default 10 s.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);

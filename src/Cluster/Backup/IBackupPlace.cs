@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Where the files of a backup are: a directory, or a part of a blob storage. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</summary>
 internal interface IBackupPlace

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How far an upload is, so that another process can resume it.</summary>
 /// <param name="Id">The name that the place has given the upload.</param>

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Copies the files of a backup into the data directory of a node. Resumes what an earlier run has copied.</summary>
 internal static class RestoreCopy

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The step of a restore that finds out who will have access and how the regions are sharded, and leaves the <see cref="KeptChanges"/>

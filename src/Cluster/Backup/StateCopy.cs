@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Copies the blocks of one snapshot session into the file of a backup. Resumes after a restart of the node, if the session is durable.

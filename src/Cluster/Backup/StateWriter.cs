@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Writes one state of a backup: the one that an earlier run has left unfinished, if its node still has it, or a new one. An

@@ -1,7 +1,8 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The note in a backup by which a run resumes the state that an earlier one did not finish (docs/internals/snapshot-format.md).

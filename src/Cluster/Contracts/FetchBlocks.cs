@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The packed blocks of a fetch. Wanted: a count, then for each value its key with its length, the revision of its row, and its stub. Values: in the same order,

@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>Some rows of the access keyspace, in key order.</summary>
 /// <param name="Rows">For each row its key and its value, as <c>bytes</c>.</param>

@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>A grain call that a node makes for a caller without a certificate, if that caller has the right to it.</summary>
 /// <param name="Gateway">Of the node whose grain is meant; empty for the node that gets this.</param>

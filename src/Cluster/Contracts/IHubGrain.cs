@@ -1,10 +1,12 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>What became of a question about the members of the hub. On the wire: explicit numbers, append-only.</summary>
-public enum HubAnswerStatus : byte
+internal enum HubAnswerStatus : byte
 {
     Unspecified = 0,
     Ok = 1,
@@ -25,7 +27,7 @@ public enum HubAnswerStatus : byte
 /// <param name="Cluster">Whose members they are; none unless the status is Ok.</param>
 /// <param name="Invited">Nodes that may become members, from those endpoints; a member may be among them that is about to be rebuilt.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMembersAnswer")]
-public sealed record HubMembersAnswer(
+internal sealed record HubMembersAnswer(
     [property: Id(0)] HubAnswerStatus Status,
     [property: Id(1)] HubMemberInfo[] Members,
     [property: Id(2)] NodeId? Leader,
@@ -45,7 +47,7 @@ public sealed record HubMembersAnswer(
 /// <param name="Moved">The members that have moved, at their new addresses.</param>
 /// <param name="Silent">The members that did not answer.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMoveAnswer")]
-public sealed record HubMoveAnswer(
+internal sealed record HubMoveAnswer(
     [property: Id(0)] HubAnswerStatus Status,
     [property: Id(1)] string? Problem,
     [property: Id(2)] HubMemberInfo[] Moved,
@@ -53,11 +55,11 @@ public sealed record HubMoveAnswer(
 
 /// <param name="Endpoint">Of its Raft port: <c>address:port</c>.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMemberInfo")]
-public sealed record HubMemberInfo([property: Id(0)] NodeId Node, [property: Id(1)] string Endpoint);
+internal sealed record HubMemberInfo([property: Id(0)] NodeId Node, [property: Id(1)] string Endpoint);
 
 /// <param name="Problem">For people; null where the status says it all.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubChangeAnswer")]
-public sealed record HubChangeAnswer([property: Id(0)] HubAnswerStatus Status, [property: Id(1)] string? Problem);
+internal sealed record HubChangeAnswer([property: Id(0)] HubAnswerStatus Status, [property: Id(1)] string? Problem);
 
 /// <summary>
 /// State of a hub node after one Raft entry, beside its rows and its log: what a copy of both needs to go on with the next entry.
@@ -67,7 +69,7 @@ public sealed record HubChangeAnswer([property: Id(0)] HubAnswerStatus Status, [
 /// <param name="Invited">Nodes that may become members, as of that entry too.</param>
 /// <param name="MembersAsOf">A Raft entry, not before the applied one, up to which every change of the members is in.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubProgress")]
-public sealed record HubProgress(
+internal sealed record HubProgress(
     [property: Id(0)] ClusterUuid Cluster,
     [property: Id(1)] LogPosition Position,
     [property: Id(2)] ChainHash Chain,
@@ -87,7 +89,7 @@ public sealed record HubProgress(
 
 /// <summary>The hub and who votes in it (key: 0). Served by hub silos only; holds no state.</summary>
 [Alias("qs.IHub")]
-public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
+internal interface IHubGrain : IGrainWithIntegerKey, IExternalContract
 {
     /// <summary>The voting members.</summary>
     [Alias("Members"), AlwaysInterleave]

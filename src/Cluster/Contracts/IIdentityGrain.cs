@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>What a caller may do.</summary>
 /// <param name="MayWrite">Whether it may change anything at all.</param>

@@ -1,7 +1,8 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Tells a replica that pulls from a relay when this node has more (key: the node id).

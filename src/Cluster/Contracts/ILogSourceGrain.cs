@@ -1,14 +1,15 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The change log of one node for those who pull it (key: the node id; the grain lives on that node). Hub and replica serve
 /// the same interface.
 /// </summary>
 [Alias("qs.ILogSource")]
-public interface ILogSourceGrain : IGrainWithStringKey, IExternalContract
+internal interface ILogSourceGrain : IGrainWithStringKey, IExternalContract
 {
     /// <summary>Opens a session with a cursor after the child's position. An older session of the same child ends.</summary>
     [Alias("Open"), AlwaysInterleave]

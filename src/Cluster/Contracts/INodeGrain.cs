@@ -1,11 +1,13 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <param name="Pin">Names the pinned View on its node; it is let go after <see cref="INodeGrain.PinLifetime"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.PinAnswer")]
-public sealed record PinAnswer(
+internal sealed record PinAnswer(
     [property: Id(0)] long Pin,
     [property: Id(1)] ClusterUuid Cluster,
     [property: Id(2)] LogPosition Position,
@@ -17,7 +19,7 @@ public sealed record PinAnswer(
 
 /// <param name="Problem">Why there are no hashes; null when there are.</param>
 [GenerateSerializer, Immutable, Alias("qs.StateHashAnswer")]
-public sealed record StateHashAnswer(
+internal sealed record StateHashAnswer(
     [property: Id(0)] LogPosition Position,
     [property: Id(1)] ChainHash Chain,
     [property: Id(2)] ChainHash State,
@@ -32,7 +34,7 @@ public sealed record StateHashAnswer(
 /// <param name="Lag">As <see cref="NodeStatus.Lag"/>.</param>
 /// <param name="Reads">Keys looked up and rows listed since the node started.</param>
 [GenerateSerializer, Immutable, Alias("qs.NodeSample")]
-public readonly record struct NodeSample([property: Id(0)] Revision Revision, [property: Id(1)] TimeSpan? Lag, [property: Id(2)] long Reads)
+internal readonly record struct NodeSample([property: Id(0)] Revision Revision, [property: Id(1)] TimeSpan? Lag, [property: Id(2)] long Reads)
 {
     /// <summary>Null if it is not known.</summary>
     [Id(3)]
@@ -44,13 +46,13 @@ public readonly record struct NodeSample([property: Id(0)] Revision Revision, [p
 /// <param name="Age">Of the last one.</param>
 /// <param name="Samples">The oldest first.</param>
 [GenerateSerializer, Immutable, Alias("qs.NodeTrend")]
-public sealed record NodeTrend([property: Id(0)] TimeSpan Period, [property: Id(1)] TimeSpan Age, [property: Id(2)] NodeSample[] Samples);
+internal sealed record NodeTrend([property: Id(0)] TimeSpan Period, [property: Id(1)] TimeSpan Age, [property: Id(2)] NodeSample[] Samples);
 
 /// <summary>
 /// One node by name (key: the node id); the grain lives on that node. Status and comparison only, nothing on any data path.
 /// </summary>
 [Alias("qs.INode")]
-public interface INodeGrain : IGrainWithStringKey, IExternalContract
+internal interface INodeGrain : IGrainWithStringKey, IExternalContract
 {
     /// <summary>How long a pinned View is kept after it was pinned or last polled.</summary>
     static readonly TimeSpan PinLifetime = TimeSpan.FromMinutes(2);

@@ -1,10 +1,12 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>How well a node, a region or the hub is. The greater the worse, so the maximum of several speaks for all. On the wire: explicit numbers, append-only.</summary>
-public enum HealthLevel : byte
+internal enum HealthLevel : byte
 {
     Unspecified = 0,
 
@@ -25,7 +27,7 @@ public enum HealthLevel : byte
 /// <param name="Command">The command that helps, as it is typed; null where there is none.</param>
 /// <param name="Help">Page of the manual and its heading, as <c>troubleshooting.md#quicksilverlaghigh</c>; null where there is none.</param>
 [GenerateSerializer, Immutable, Alias("qs.Problem")]
-public sealed record Problem(
+internal sealed record Problem(
     [property: Id(0)] HealthLevel Level,
     [property: Id(1)] string Text,
     [property: Id(2)] string? Command,
@@ -55,7 +57,7 @@ public sealed record Problem(
 /// <param name="Region">Name of the hub's own region.</param>
 /// <param name="Problems">The most urgent first.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubOverview")]
-public sealed record HubOverview(
+internal sealed record HubOverview(
     [property: Id(0)] HealthLevel Level,
     [property: Id(1)] Revision Revision,
     [property: Id(2)] double WritesPerSecond,
@@ -82,7 +84,7 @@ public sealed record HubOverview(
 /// <param name="Problems">The most urgent of its nodes, the worst first.</param>
 /// <param name="Age">How old these figures are.</param>
 [GenerateSerializer, Immutable, Alias("qs.RegionOverview")]
-public sealed record RegionOverview(
+internal sealed record RegionOverview(
     [property: Id(0)] RegionName Region,
     [property: Id(1)] HealthLevel Level,
     [property: Id(2)] string State,
@@ -119,7 +121,7 @@ public sealed record RegionOverview(
 /// <param name="Regions">The worst first.</param>
 /// <param name="Problems">The most urgent of the hub and of all regions, the worst first.</param>
 [GenerateSerializer, Immutable, Alias("qs.Overview")]
-public sealed record Overview(
+internal sealed record Overview(
     [property: Id(0)] AnswerContext Context,
     [property: Id(1)] HubOverview? Hub,
     [property: Id(2)] TimeSpan HubAge,
@@ -133,7 +135,7 @@ public sealed record Overview(
 /// <param name="Regions">Its own first, then those below it.</param>
 /// <remarks>ID 3 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.RegionReport")]
-public sealed record RegionReport(
+internal sealed record RegionReport(
     [property: Id(0)] NodeId From,
     [property: Id(1)] NodeId To,
     [property: Id(2)] ClusterUuid Cluster,
@@ -144,7 +146,7 @@ public sealed record RegionReport(
 /// <param name="Hub">The hub as the one above knows it, for regions to show when it is gone.</param>
 /// <param name="Region">Who answers.</param>
 [GenerateSerializer, Immutable, Alias("qs.ReportAnswer")]
-public sealed record ReportAnswer(
+internal sealed record ReportAnswer(
     [property: Id(0)] TimeSpan Next,
     [property: Id(1)] HubOverview? Hub,
     [property: Id(2)] TimeSpan HubAge,
@@ -160,7 +162,7 @@ public sealed record ReportAnswer(
 /// (key: 0). So one request to the hub returns the state of all regions.
 /// </summary>
 [Alias("qs.IOverview")]
-public interface IOverviewGrain : IGrainWithIntegerKey, IExternalContract
+internal interface IOverviewGrain : IGrainWithIntegerKey, IExternalContract
 {
     /// <summary>Grain type, by which a cluster says whether its nodes have it.</summary>
     const string Type = "qs.overview";

@@ -1,7 +1,8 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>A node introduces itself to another node of its hub or region.</summary>
 /// <param name="To">The node that the caller means to reach.</param>

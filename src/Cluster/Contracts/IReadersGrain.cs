@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>What one node has received from one reader. A load balancer spreads a reader's reports, so other nodes may know more.</summary>
 /// <param name="Principal">Empty without credentials.</param>
@@ -77,20 +79,6 @@ internal sealed record ReaderRecord(
     /// <inheritdoc cref="ReaderReport.Reasons"/>
     [Id(23)]
     public ReaderReasons Reasons { get; init; }
-}
-
-/// <summary>The state of a node's table of readers.</summary>
-/// <param name="RingReaders">How many of them read a ring.</param>
-/// <param name="IsComplete">False if it has lately had no room for the reader of a ring.</param>
-[GenerateSerializer, Immutable, Alias("qs.ReaderTableStatus")]
-internal sealed record ReaderTableStatus(
-    [property: Id(0)] int RingReaders, [property: Id(1)] TimeSpan CollectedFor, [property: Id(2)] bool IsComplete)
-{
-    // The id 3 is retired.
-
-    /// <summary>True if <see cref="IReadersGrain.Operations"/> has something to say.</summary>
-    [Id(4)]
-    public bool HasOperations { get; init; }
 }
 
 [GenerateSerializer, Immutable, Alias("qs.LatestChange")]

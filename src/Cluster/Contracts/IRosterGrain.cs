@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>A node that has been part of the cluster.</summary>
 /// <param name="Gateway">Where clients and other regions reach it: <c>host:port</c>.</param>

@@ -1,7 +1,8 @@
 using Orleans.Concurrency;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>State of one copy of a shard. On the wire: explicit numbers, append-only.</summary>
 internal enum CopyState : byte

@@ -1,14 +1,15 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// The state of one node for those who must begin with it (key: the node id; the grain lives on that node). Hub and replica serve the
 /// same interface.
 /// </summary>
 [Alias("qs.ISnapshotSource")]
-public interface ISnapshotSourceGrain : IGrainWithStringKey, IExternalContract
+internal interface ISnapshotSourceGrain : IGrainWithStringKey, IExternalContract
 {
     /// <summary>Pins the state as it is now. An older session of the same child ends.</summary>
     [Alias("Open"), AlwaysInterleave, ResponseTimeout("00:00:30")]

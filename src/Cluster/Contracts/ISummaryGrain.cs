@@ -1,7 +1,9 @@
 using Orleans.Concurrency;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>On the wire: explicit numbers, append-only.</summary>
 internal enum SummaryKind : byte

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>What the readers of one ring report at the nodes of one region. All ages are as of the region's survey.</summary>
 /// <param name="Keyspace">The ring that they read, such as <c>routes.ring1</c>.</param>

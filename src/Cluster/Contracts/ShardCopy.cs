@@ -1,7 +1,8 @@
 using System.Globalization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>The key of an <see cref="IShardStoreGrain"/>: <c>keyspace/shard/node</c>.</summary>
 internal readonly record struct ShardCopy(ShardId Shard, NodeId Node)

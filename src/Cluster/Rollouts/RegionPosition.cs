@@ -1,7 +1,7 @@
 using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How far the nodes of a region, or of the hub, have replicated.</summary>
 /// <param name="State">In a few words, such as <c>paused</c>.</param>

@@ -1,6 +1,6 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How a rollout has ended, as <c>qs</c> and the dashboard show it.</summary>
 /// <param name="Name">The name in JSON; null while there is no result.</param>

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The state of a rollout for people.</summary>
 internal static class RolloutWords

@@ -1,7 +1,9 @@
 using System.Text.Json;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>What a region serves of a staged keyspace. The greater the worse, so the maximum of its nodes speaks for a region.</summary>
 internal enum Serving

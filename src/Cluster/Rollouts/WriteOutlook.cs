@@ -1,6 +1,8 @@
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Says what will happen to a write to the writers' copy of a staged keyspace.</summary>
 internal static class WriteOutlook

@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Collects, during one <see cref="ClusterWalk"/>, which nodes should be there, and says which of them are not.</summary>
 internal sealed class AbsentNodes

@@ -1,6 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Announces the callers that will soon lose their access. Each is named once, however many nodes know it.</summary>
 internal static class AccessDiagnosis

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Tells a hub whose time is wrong from a node whose clock is.</summary>
 internal static class ClockDiagnosis

@@ -1,49 +1,45 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
-using Newtonsoft.Json;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>A gateway or node that did not answer.</summary>
-[GenerateSerializer, Alias("qs.Unreachable")]
-public sealed record Unreachable([property: Id(0)] string Address, [property: Id(1)] string Why)
+internal sealed record Unreachable(string Address, string Why)
 {
     /// <summary>For a node that runs, the name of the peer that cannot reach it; otherwise null.</summary>
-    [Id(2)] internal string? ReportedBy { get; init; }
+    internal string? ReportedBy { get; init; }
 
     /// <summary>True for a gateway that has answered, but has not said which nodes are missing.</summary>
-    [Id(3)] internal bool IsPartial { get; init; }
+    internal bool IsPartial { get; init; }
 }
 
 /// <summary>What an inspection found.</summary>
-[GenerateSerializer, Alias("qs.Inspection")]
-public sealed record Inspection(
-    [property: Id(0), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeStatus> Nodes,
-    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<Unreachable> Unreachable)
+internal sealed record Inspection(
+    IReadOnlyList<NodeStatus> Nodes,
+    IReadOnlyList<Unreachable> Unreachable)
 {
     /// <summary>What a person should look at, most urgent first; empty where all is in order.</summary>
-    [JsonProperty(TypeNameHandling = TypeNameHandling.None)]
     public IReadOnlyList<string> Problems => [.. Findings.Select(problem => problem.Text)];
 
     /// <summary>As <see cref="Problems"/>, with the command that helps and the page of the manual.</summary>
-    [JsonProperty(TypeNameHandling = TypeNameHandling.None)]
     public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes, Starting), .. Silent, .. ClockDiagnosis.OfCaller(ClockSkew, Nodes)];
 
     /// <summary>How far the hub's time is ahead of this machine's clock; null if no hub node has answered.</summary>
-    [Id(2)] internal TimeSpan? ClockSkew { get; init; }
+    internal TimeSpan? ClockSkew { get; init; }
 
     /// <summary>Regions that have reported to the hub, and cannot be reached.</summary>
-    [Id(3)] internal IReadOnlyList<Problem> Silent { get; init; } = [];
+    internal IReadOnlyList<Problem> Silent { get; init; } = [];
 
     /// <summary>Nodes that run and have not finished their start.</summary>
-    [Id(4)] internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
+    internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
 
     /// <summary>
     /// The nodes and gateways whose status is unknown. <see cref="Unreachable"/> also has nodes that only a peer cannot reach.
     /// </summary>
-    [Id(5)] internal string[] Unseen { get; init; } = [];
+    internal string[] Unseen { get; init; } = [];
 
     /// <summary>False if a write now reaches every node that was not paused on purpose, and nothing has failed.</summary>
     internal bool IsDegraded => Unreachable.Count > 0 || Findings.Any(problem => problem.Severity >= HealthLevel.Silent) || Silent.Count > 0;
@@ -51,37 +47,35 @@ public sealed record Inspection(
 
 /// <summary>How one node compares.</summary>
 /// <param name="Problem">Why it could not be compared; null where it was.</param>
-[GenerateSerializer, Alias("qs.NodeComparison")]
-public sealed record NodeComparison(
-    [property: Id(0)] NodeId Node,
-    [property: Id(1)] RegionName Region,
-    [property: Id(2)] LogPosition Position,
-    [property: Id(3)] ChainHash Chain,
-    [property: Id(4)] ChainHash State,
-    [property: Id(5)] long Rows,
-    [property: Id(6)] string? Problem);
+internal sealed record NodeComparison(
+    NodeId Node,
+    RegionName Region,
+    LogPosition Position,
+    ChainHash Chain,
+    ChainHash State,
+    long Rows,
+    string? Problem);
 
 /// <summary>Outcome of a comparison.</summary>
 /// <param name="At">The revision at which all were compared.</param>
 /// <param name="Different">Nodes that differ from the hub's leader, or, where it did not answer, from the first node.</param>
-[GenerateSerializer, Alias("qs.Verification")]
-public sealed record Verification(
-    [property: Id(0)] Revision At,
-    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeComparison> Nodes,
-    [property: Id(2), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeId> Different,
-    [property: Id(3), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<Unreachable> Unreachable)
+internal sealed record Verification(
+    Revision At,
+    IReadOnlyList<NodeComparison> Nodes,
+    IReadOnlyList<NodeId> Different,
+    IReadOnlyList<Unreachable> Unreachable)
 {
     /// <summary>True where at least one node was compared and all that could be reached agree.</summary>
     public bool IsEqual => Nodes.Count > 0 && Different.Count == 0 && Nodes.All(node => node.Problem is null);
 
     /// <summary>Of each sharded region.</summary>
-    [field: NonSerialized] internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
+    internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
 
     /// <summary>Embedded replicas, which cannot be asked.</summary>
-    [field: NonSerialized] internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
+    internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
 
     /// <summary>Nodes that report to the hub, and to which the caller has no route.</summary>
-    [field: NonSerialized] internal IReadOnlyList<NodeStatus> Unrouted { get; init; } = [];
+    internal IReadOnlyList<NodeStatus> Unrouted { get; init; } = [];
 }
 
 /// <summary>
@@ -89,7 +83,7 @@ public sealed record Verification(
 /// have reported to the hub.
 /// For tools and tests, not for a data path.
 /// </summary>
-public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers)
+internal sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers)
 {
     /// <summary>
     /// How long the first gateway may take to answer, at least 5 s. Once one has answered, the others have 5 s each; where it took long to connect, three

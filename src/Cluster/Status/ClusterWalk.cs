@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// One look at all nodes that can be reached. One node tells of all others of its cluster, so one gateway of each cluster is asked, and another one only

@@ -1,8 +1,10 @@
 using System.Globalization;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Says what is wrong with a cluster, from what its nodes say of themselves: what helps, and where the manual has more. Programs know the sentences by

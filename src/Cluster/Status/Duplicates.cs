@@ -1,6 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Finds running nodes that share what each must have for itself.</summary>
 internal static class Duplicates

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>What is hashed, and how.</summary>
 /// <param name="ByStubs">See <see cref="INodeGrain.StubHash"/>.</param>

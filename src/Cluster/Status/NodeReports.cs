@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Asks the hub for the nodes of regions, which report them while they are asked for. That replaces a connection to each of many regions,

@@ -1,9 +1,10 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>What follows from the status of a node.</summary>
-public static class NodeStatusExtensions
+internal static class NodeStatusExtensions
 {
     /// <summary>How well the node is, by what it says of itself.</summary>
     public static HealthLevel GetLevel(this NodeStatus node)

@@ -1,7 +1,8 @@
 using System.Text.Json;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The status of a node as scripts and pages read it.</summary>
 internal static class NodeStatusJson

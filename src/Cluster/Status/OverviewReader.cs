@@ -1,15 +1,16 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Looks at the whole deployment again and again, over one link that stays: what a dashboard shows. Safe for concurrent use; looks that are asked for at
 /// the same time come one after the other.
 /// </summary>
 /// <param name="gateways">Gateways of the hub, or of regions: <c>host:port</c>. From a region it finds the hub by itself.</param>
-public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
+internal sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CallTimeout = ClusterWalk.AnswerTimeout;

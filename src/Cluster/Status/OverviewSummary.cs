@@ -1,7 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Says in short how the hub and each region are, from what their nodes say of themselves.</summary>
 internal static class OverviewSummary

@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>What a <see cref="Problem"/> is about. The numbers are on the wire, so kinds are only appended.</summary>
 internal enum ProblemKind : byte

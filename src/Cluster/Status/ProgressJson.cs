@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How far a long job of a node is, as fields of its status.</summary>
 internal static class ProgressJson

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>How fast a count grows, between the moments at which that is asked: it costs nothing while nobody does. Safe for concurrent use.</summary>
 internal sealed class RateMeter(TimeProvider time)

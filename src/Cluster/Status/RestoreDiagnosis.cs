@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Says what is wrong with nodes that have only heard of a restore.</summary>
 internal static class RestoreDiagnosis

@@ -1,6 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Says which nodes are revoked. To their peers, they look like nodes that are down.</summary>
 internal static class RevocationDiagnosis

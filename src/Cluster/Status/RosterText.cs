@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Cluster;
 
 /// <summary>A roster as the files of a node and of a backup have it (docs/internals/log-format.md).</summary>
 internal static class RosterText

@@ -1,6 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Reads from the status of hub nodes which ports they wait for, so that the diagnosis can name them.</summary>
 internal sealed class UnreachedPorts(IEnumerable<NodeStatus> hubs)

@@ -1,6 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Says whether a write reaches a node now. The exit code of <c>qs status</c>, the dashboard and the alert QuicksilverDegraded all follow

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Reads all keys of an entry of the audit. Those of a bulk transaction do not fit into one answer.</summary>
 internal static class AuditKeys

@@ -1,6 +1,8 @@
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Plans to set the keys that one change wrote back to what they were before it. In a staged keyspace that is what writers had written.

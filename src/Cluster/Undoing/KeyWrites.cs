@@ -1,7 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Finds the last write of a key among entries of the audit, including the deletion of a prefix that covers it.</summary>
 internal sealed class KeyWrites

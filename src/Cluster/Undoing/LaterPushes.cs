@@ -1,6 +1,8 @@
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Finds kill switches. If its key already has the value in the writers' keyspace, a kill switch is only an order.</summary>
 internal static class LaterPushes

@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>One change in the audit of a keyspace: a transaction, or all batches that share an ID.</summary>
 /// <param name="Entries">The newest first, with all their keys.</param>

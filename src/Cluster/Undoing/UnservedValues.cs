@@ -1,6 +1,8 @@
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>
 /// Finds the keys of a staged undo whose earlier state has not passed all rings. It may be a colleague's write that was still baking,

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;

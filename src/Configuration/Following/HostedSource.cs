@@ -2,7 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration;
 

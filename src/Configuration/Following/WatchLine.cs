@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Configuration;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration;
 

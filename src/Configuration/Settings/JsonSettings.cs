@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration;
 

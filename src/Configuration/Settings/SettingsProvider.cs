@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The name in the change log of a writer with a certificate: <c>cert:admin</c>, or <c>cert:dashboard/ada</c> for a user of that application. It gives and
@@ -24,7 +24,8 @@ internal static class Author
     }
 
     /// <summary><c>shop-editors/ada</c>, for a user of an outside issuer. Only the part before the slash has rights.</summary>
-    public static string OfUser(string principal, string user) => Cut($"{principal}/{RowWords.Escape(user)}", Names.MaxLength);
+    /// <param name="escapedUser">Has only printable ASCII.</param>
+    public static string OfUser(string principal, string escapedUser) => Cut($"{principal}/{escapedUser}", Names.MaxLength);
 
     /// <summary>The user of a writer's name, as another principal.</summary>
     public static string As(string principal, string? writer) => Cut(principal + UserOf(writer), Names.MaxLength);
@@ -55,13 +56,16 @@ internal static class Author
     public static bool Matches(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> name)
     {
         var principals = IsPrincipal(writer) ? PrincipalOf(writer) : writer;
-        foreach (var one in principals.Split((byte)PrincipalSet.And))
+        for (var start = 0; start <= principals.Length;)
         {
-            if (name.StartsWith(principals[one]) && name[principals[one].Length..] is var user
-                && (user.IsEmpty || user.SequenceEqual(writer[principals.Length..])))
+            var rest = principals[start..];
+            var one = rest.IndexOf((byte)PrincipalSet.And) is >= 0 and var end ? rest[..end] : rest;
+            if (name.StartsWith(one) && name[one.Length..] is var user && (user.IsEmpty || user.SequenceEqual(writer[principals.Length..])))
             {
                 return true;
             }
+
+            start += one.Length + 1;
         }
 
         if (!writer.Contains((byte)'/'))

@@ -1,6 +1,7 @@
 using System.Text;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Which rights the certificates of regions and applications have. A later value is stricter. Stored in Raft entries.</summary>
 internal enum CertificateMode

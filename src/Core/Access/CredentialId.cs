@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Names the credential with which a principal was authenticated, so that every node on the route of a request can check that
@@ -24,10 +24,6 @@ internal static class CredentialId
     /// <summary>Null if there is only an id.</summary>
     public static string? TokenOf(string? credential) => credential?.IndexOf(' ') is >= 0 and var space ? credential[(space + 1)..] : null;
 
-    /// <param name="key">One of <see cref="AccessRule.Keys"/>: a public key, or the hash of a static secret.</param>
+    /// <param name="key">A public key of a principal, or the hash of a static secret.</param>
     public static string Of(string key) => KeyId.Of(key);
-
-    /// <summary>Of the tokens of an outside issuer that are for one audience and match one rule.</summary>
-    public static string Of(Issuer issuer, string audience, TrustRule rule) =>
-        KeyId.Of($"trust {RowWords.Escape(issuer.Url)} {RowWords.Escape(audience)} {rule}");
 }

@@ -1,10 +1,11 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A principal's key, with his name and the cluster it is for. The key never leaves its owner: he signs tokens, and the cluster has the public half.
@@ -87,13 +88,9 @@ internal sealed class Credentials : IDisposable
             json.WriteEndObject();
         }
 
-        var signed = $"{Base64Url("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url(payload.WrittenSpan)}";
-        return $"{signed}.{Base64Url(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
+        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url.EncodeToString(payload.WrittenSpan)}";
+        return $"{signed}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
     }
-
-    /// <summary>.NET 8 has no class for this.</summary>
-    private static string Base64Url(ReadOnlySpan<byte> bytes) =>
-        Convert.ToBase64String(bytes).TrimEnd('=').Replace('+', '-').Replace('/', '_');
 
     /// <summary>The file: text before the key, which readers of PEM pass over.</summary>
     public override string ToString() => $"principal: {Principal}\ncluster: {Cluster}\nkey: {KeyId.Of(PublicKey)}\n{_key.ExportPkcs8PrivateKeyPem()}\n{string.Concat(Authorities.Select(authority => authority.ExportCertificatePem() + "\n"))}";

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A static secret, or a token that outlasts the connection.</summary>
 /// <param name="token">Empty to send none.</param>

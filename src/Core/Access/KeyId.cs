@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The short name of a public key: the first 8 bytes of a SHA-256, in hex. It only ever selects what is to be rejected or removed, so a forged collision

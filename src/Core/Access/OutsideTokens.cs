@@ -1,6 +1,6 @@
 using System.Security.Authentication;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The tokens of an outside issuer. They are sent over TLS only.</summary>
 internal sealed class OutsideTokens(RenewedToken token, string? principal, Func<NodeTrust> trust) : TokenSource

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// How a request names a caller with several principals, in place of one name: <c>blog@RULE,shop@RULE</c>. Each principal has the

@@ -1,7 +1,8 @@
+using System.Buffers.Text;
 using System.Security.Authentication;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The token of an outside issuer, from a file or a callback. It is asked for again regularly, and sooner if it ends soon. If that
@@ -106,8 +107,7 @@ internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> so
             if (token.Length <= MaxLength && token.Split('.') is [[_, ..], var claims, [_, ..]]
                 && token.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '='))
             {
-                var padded = claims.Replace('-', '+').Replace('_', '/').PadRight((claims.Length + 3) / 4 * 4, '=');
-                using var json = JsonDocument.Parse(Convert.FromBase64String(padded));
+                using var json = JsonDocument.Parse(Base64Url.DecodeFromChars(claims));
                 return DateTimeOffset.FromUnixTimeSeconds((long)json.RootElement.GetProperty("exp").GetDouble());
             }
         }

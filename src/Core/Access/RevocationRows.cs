@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Revoked certificates as rows <c>certificate/KEYID</c> of <see cref="AccessRows.Keyspace"/>. The key revokes; the value only tells people whose it was.

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>How a client without a certificate proves who it is, and checks who answers. Safe for concurrent use.</summary>
 internal abstract class TokenSource : IDisposable

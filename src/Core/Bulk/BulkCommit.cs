@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Names the upload that a transaction commits (<see cref="CommandOptions.BulkCommit"/>), and its totals.</summary>
 /// <param name="Secret">Only the uploader knows it, because the parts have only its hash.</param>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The hidden rows of bulk transactions. Their keys are below <see cref="ValueKeys.Prefix"/>, so reads leave them out.</summary>
 internal static class BulkKeys
@@ -12,7 +13,7 @@ internal static class BulkKeys
     /// <summary>The prefix of the keys of all parts.</summary>
     public static ReadOnlySpan<byte> Parts => [0xff, 0xff, (byte)'q', (byte)'s', 0, (byte)'b'];
 
-    /// <summary>The key of the <see cref="BulkMark"/>. The row has the revision of the keyspace's latest bulk transaction.</summary>
+    /// <summary>The key of the <c>BulkMark</c>. The row has the revision of the keyspace's latest bulk transaction.</summary>
     public static ReadOnlySpan<byte> Last => [0xff, 0xff, (byte)'q', (byte)'s', 0, (byte)'l'];
 
     public static Key PartOf(ValueId upload, int index)

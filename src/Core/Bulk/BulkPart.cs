@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>Names a transaction that is one part of an upload (<see cref="CommandOptions.BulkPart"/>).</summary>
 internal readonly record struct BulkPart(ValueId Upload, int Index)

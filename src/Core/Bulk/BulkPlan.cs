@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A transaction that is sorted by key, so that it can be cut into the parts of a bulk transaction.</summary>
 internal sealed class BulkPlan

@@ -1,7 +1,8 @@
 using System.IO.Hashing;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Uploads one bulk transaction, and commits it (docs/internals/design/bulk-transactions.md).</summary>
 /// <param name="ifUnknown">As <see cref="WriteCommand.IfUnknown"/>.</param>

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads the pages of a bulk transaction that is too large for one answer of a watch, and joins them to one event.</summary>
 internal static class PagedRevision

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>Adds up a transaction, and tells which kind of transaction it fits.</summary>
 internal struct TransactionSize

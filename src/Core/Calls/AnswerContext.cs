@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What every answer says beside its result: whose it is, where the answering node stands, and what time the log has, from
@@ -11,7 +11,7 @@ namespace Quicksilver.Contracts;
 /// <param name="LogTime">The leader's clock as this node knows it, now; never ahead of what the leader would stamp by more than <c>OperationWindow.MaxLead</c>.</param>
 /// <param name="WriteGateway">Gateway of the node that can take writes without forwarding them, or null where not known.</param>
 [GenerateSerializer, Immutable, Alias("qs.AnswerContext")]
-public readonly record struct AnswerContext(
+internal readonly record struct AnswerContext(
     [property: Id(0)] ClusterUuid Cluster,
     [property: Id(1)] LogPosition Position,
     [property: Id(2)] LogTime LogTime,

@@ -1,28 +1,7 @@
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
-
-/// <summary>What was done to a key or a keyspace. On the wire: explicit numbers, append-only.</summary>
-public enum ChangeKind : byte
-{
-    Unspecified = 0,
-
-    /// <summary>The key was set.</summary>
-    Put = 1,
-
-    /// <summary>The key was deleted or has expired.</summary>
-    Deleted = 2,
-
-    /// <summary>All keys with the prefix were deleted.</summary>
-    PrefixDeleted = 3,
-
-    KeyspaceCreated = 4,
-
-    /// <summary>The settings of the keyspace were changed.</summary>
-    KeyspaceUpdated = 5,
-
-    KeyspaceDeleted = 6,
-}
+namespace Quicksilver.Core;
 
 /// <summary>Who changed what, the newest first.</summary>
 /// <param name="Keyspace">Only keys of this one; null for all keyspaces, and what was done to them.</param>
@@ -30,7 +9,7 @@ public enum ChangeKind : byte
 /// <param name="UpTo">The newest revision that is wanted; null for the newest that there is.</param>
 /// <param name="Limit">Most revisions of the answer, 1 to <see cref="Limits.MaxScanRows"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.AuditRequest")]
-public sealed record AuditRequest(
+internal sealed record AuditRequest(
     [property: Id(0)] ReadRequirement Requirement,
     [property: Id(1)] KeyspaceName? Keyspace,
     [property: Id(2)] string? Principal,
@@ -55,7 +34,7 @@ public sealed record AuditRequest(
 
 /// <param name="Key">The key, or the prefix; empty where it is about the keyspace.</param>
 [GenerateSerializer, Immutable, Alias("qs.AuditedKey")]
-public readonly record struct AuditedKey([property: Id(0)] ChangeKind Kind, [property: Id(1)] Payload Key);
+internal readonly record struct AuditedKey([property: Id(0)] ChangeKind Kind, [property: Id(1)] Payload Key);
 
 /// <summary>One revision: who made it, and what it changed.</summary>
 /// <param name="Principal">Null for who was trusted with everything.</param>
@@ -63,7 +42,7 @@ public readonly record struct AuditedKey([property: Id(0)] ChangeKind Kind, [pro
 /// <param name="Keys">The first of them.</param>
 /// <param name="KeyCount">How many there are in all.</param>
 [GenerateSerializer, Immutable, Alias("qs.AuditedRevision")]
-public sealed record AuditedRevision(
+internal sealed record AuditedRevision(
     [property: Id(0)] Revision Revision,
     [property: Id(1)] LogTime Time,
     [property: Id(2)] string? Principal,
@@ -90,7 +69,7 @@ public sealed record AuditedRevision(
 /// <param name="Oldest">First revision whose changes the node still has.</param>
 /// <param name="Problem">For people, where the status is not Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.AuditAnswer")]
-public sealed record AuditAnswer(
+internal sealed record AuditAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] AuditedRevision[] Revisions,

@@ -1,15 +1,14 @@
 using System.Diagnostics;
 using System.Globalization;
-using Orleans.Runtime;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The trace that a grain call belongs to: in its request context, under the names of W3C Trace Context, which are those of Orleans' own propagation.
 /// That one works by call filters, which cost every call; this costs the calls that are traced.
 /// </summary>
-public static class CarriedTrace
+internal static class CarriedTrace
 {
     private const string Parent = "traceparent";
     private const string State = "tracestate";
@@ -17,15 +16,20 @@ public static class CarriedTrace
     /// <summary>Most characters of a state that is carried on; a longer one is left out. Source: W3C Trace Context, "Tracestate Limits".</summary>
     private const int MaxState = 512;
 
+    private static readonly ICallContext s_context = OrleansTransport.Current?.CallContext ?? new CallContext();
+
     /// <summary>What came with the call that is served now; none where it is not traced.</summary>
     public static ActivityContext Current =>
-        RequestContext.Get(Parent) is string parent && ActivityContext.TryParse(parent, RequestContext.Get(State) is string { Length: <= MaxState } state ? state : null, isRemote: true, out var context)
+        s_context.Find(Parent) is { } parent
+        && ActivityContext.TryParse(parent, s_context.Find(State) is { Length: <= MaxState } state ? state : null, isRemote: true, out var context)
             ? context
             : default;
 
     /// <summary>The trace of this flow as headers of a call that is not a grain call; null where it is not traced.</summary>
-    internal static IEnumerable<KeyValuePair<string, object>>? Headers =>
-        RequestContext.Get(Parent) is null ? null : RequestContext.Entries.Where(IsTrace);
+    internal static (string Name, string Value)[]? Headers =>
+        s_context.Find(Parent) is not { } parent ? null
+        : s_context.Find(State) is { } state ? [(Parent, parent), (State, state)]
+        : [(Parent, parent)];
 
     /// <summary>As <see cref="Set"/>, with the trace in the headers of a call that is served. Nothing changes if they have none.</summary>
     internal static void Continue(Func<string, string?> header)
@@ -44,20 +48,13 @@ public static class CarriedTrace
     {
         if (trace == default)
         {
-            RequestContext.Remove(Parent);
-            RequestContext.Remove(State);
+            s_context.Set(Parent, null);
+            s_context.Set(State, null);
             return;
         }
 
-        RequestContext.Set(Parent, string.Create(CultureInfo.InvariantCulture, $"00-{trace.TraceId}-{trace.SpanId}-{(byte)trace.TraceFlags:x2}"));
-        if (trace.TraceState is { Length: > 0 } state)
-        {
-            RequestContext.Set(State, state);
-        }
-        else
-        {
-            RequestContext.Remove(State);
-        }
+        s_context.Set(Parent, string.Create(CultureInfo.InvariantCulture, $"00-{trace.TraceId}-{trace.SpanId}-{(byte)trace.TraceFlags:x2}"));
+        s_context.Set(State, trace.TraceState is { Length: > 0 } state ? state : null);
     }
 
     /// <summary>As <see cref="Set"/>, with the span that this flow is in, where it is one of Quicksilver's; else nothing changes.</summary>
@@ -82,7 +79,7 @@ public static class CarriedTrace
         }
 
         // What else the flow of whoever began carries is nobody else's either, and may be of any size.
-        RequestContext.Clear();
+        s_context.Clear();
         var started = listens ? Traces.Guard(() => Traces.StartShared(name, ActivityKind.Client, origins.Select(origin => origin?.Span))) : default;
         Set(started.Span?.Context ?? origins.FirstOrDefault(origin => origin is not null && origin.Carried != default)?.Carried ?? default);
         return started;
@@ -93,10 +90,10 @@ public static class CarriedTrace
         Traces.Source.HasListeners() && Current is var trace && trace != default ? Traces.Source.StartActivity(name, ActivityKind.Server, trace) : null;
 }
 
-/// <summary>What an operation is part of that waits for a call which it shares.</summary>
+/// <summary>The trace of an operation, kept while it waits for a batched call.</summary>
 /// <param name="Span">The span that it is in, where somebody listens here.</param>
 /// <param name="Carried">What it came with, where it came with a call: carried on also where nobody listens.</param>
-public sealed record TraceOrigin(Activity? Span, ActivityContext Carried)
+internal sealed record TraceOrigin(Activity? Span, ActivityContext Carried)
 {
     /// <summary>That of the flow that asks; null where it is part of nothing, as almost always.</summary>
     public static TraceOrigin? Now => (Traces.Current, CarriedTrace.Current) is var (span, carried) && (span is not null || carried != default) ? new(span, carried) : null;

@@ -1,11 +1,11 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>Several commands, each all or nothing by itself; a single commit is a batch of one.</summary>
 /// <param name="Commands">See <see cref="CommandBatch"/>. At most <see cref="Limits.MaxCommandsPerBatch"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.CommitManyRequest")]
-public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
+internal sealed record CommitManyRequest([property: Id(0)] Payload Commands)
 {
     /// <summary>From a node of the hub to its leader: which call it is. None elsewhere.</summary>
     [Id(1)] public CallId Call { get; init; }
@@ -52,6 +52,6 @@ internal delegate ValueTask<CommitManyAnswer> CommitScreen(
 
 /// <param name="Outcomes">One per command, in the order of the request.</param>
 [GenerateSerializer, Immutable, Alias("qs.CommitManyAnswer")]
-public sealed record CommitManyAnswer(
+internal sealed record CommitManyAnswer(
     [property: Id(0)] CommitOutcome[] Outcomes,
     [property: Id(1)] AnswerContext Context);

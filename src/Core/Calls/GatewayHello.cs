@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What a gateway says of itself before any Orleans traffic: an Orleans client must know the cluster id before it can connect,
@@ -13,7 +13,7 @@ namespace Quicksilver.Contracts;
 /// <param name="OrleansClusterId">Orleans cluster id to connect with.</param>
 /// <param name="OrleansServiceId">Orleans service id to connect with.</param>
 /// <param name="Gateways">What this gateway is known by, <c>host:port</c>: its silo's address first, then the advertised one where it is another.</param>
-public sealed record GatewayHello(
+internal sealed record GatewayHello(
     string OrleansClusterId, string OrleansServiceId, NodeId Node, RegionName Region, NodeRole Role, IReadOnlyList<string> Gateways)
 {
     /// <summary>What the asker sends.</summary>

@@ -1,10 +1,10 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>What is asked of the past. On the wire: explicit numbers, append-only.</summary>
 [Flags]
-public enum HistoryFlags : byte
+internal enum HistoryFlags : byte
 {
     /// <summary>The changes of one key, with who made them and when.</summary>
     None = 0,
@@ -38,7 +38,7 @@ public enum HistoryFlags : byte
 }
 
 /// <summary>Why an answer has no earlier changes. On the wire: explicit numbers, append-only.</summary>
-public enum HistoryEnd : byte
+internal enum HistoryEnd : byte
 {
     Unspecified = 0,
 
@@ -64,7 +64,7 @@ public enum HistoryEnd : byte
 /// <param name="After">Only changes after this revision.</param>
 /// <param name="Limit">Most revisions of the answer, 0 to <see cref="Limits.MaxScanRows"/>. With 0 the answer only says where it would begin.</param>
 [GenerateSerializer, Immutable, Alias("qs.HistoryRequest")]
-public sealed record HistoryRequest(
+internal sealed record HistoryRequest(
     [property: Id(0)] ReadRequirement Requirement,
     [property: Id(1)] Payload Key,
     [property: Id(2)] HistoryFlags Flags,
@@ -92,7 +92,7 @@ public sealed record HistoryRequest(
 /// <param name="Oldest">First revision whose changes the node still has.</param>
 /// <param name="Problem">For people, where the status is not Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.HistoryAnswer")]
-public sealed record HistoryAnswer(
+internal sealed record HistoryAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Changes,

@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>What the answers of all reads have in common.</summary>
 internal interface IReadAnswer

@@ -1,9 +1,9 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>State of one row of an answer. On the wire: explicit numbers, append-only.</summary>
-public enum RowState : byte
+internal enum RowState : byte
 {
     /// <summary>The key does not exist in the View that answered.</summary>
     Absent = 0,
@@ -27,7 +27,7 @@ public enum RowState : byte
 /// now; for a prefix delete the prefix and its own state. A large value has its length, over <see cref="Limits.MaxValueBytes"/>, and then its reference:
 /// readers that know of none refuse the length.
 /// </summary>
-public static class ReadBlocks
+internal static class ReadBlocks
 {
     public static Payload PackKeys(IReadOnlyList<Key> keys)
     {
@@ -162,7 +162,7 @@ public static class ReadBlocks
 }
 
 /// <summary>What an answer says of a row that is there, where it lies.</summary>
-public readonly ref struct RowContent(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference = false)
+internal readonly ref struct RowContent(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference = false)
 {
     /// <summary>A row that contains its value. Programs that were compiled before there were large values call this constructor.</summary>
     public RowContent(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value)

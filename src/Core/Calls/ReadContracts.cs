@@ -1,21 +1,7 @@
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
-
-/// <summary>How fresh an answer must be. On the wire: explicit numbers, append-only.</summary>
-public enum ReadConsistency : byte
-{
-    Unspecified = 0,
-
-    /// <summary>Not older than <see cref="ReadRequirement.AtLeast"/>: the session's own writes and whatever it has read.</summary>
-    Session = 1,
-
-    /// <summary>Whatever the answering node has; still one revision, never a mixture.</summary>
-    Eventual = 2,
-
-    /// <summary>Not older than any write that was acknowledged before the read began. Answered by the hub.</summary>
-    Linearizable = 3,
-}
+namespace Quicksilver.Core;
 
 /// <summary>What a read asks of the node that answers it.</summary>
 /// <param name="Consistency">See <see cref="ReadConsistency"/>.</param>
@@ -23,7 +9,7 @@ public enum ReadConsistency : byte
 /// <param name="AtLeast">The least position for a session read. Of a linearizable read only its history counts.</param>
 /// <param name="AllowStaleWhenCutOff">Accept an older View where the node is behind and the hub cannot be asked.</param>
 [GenerateSerializer, Immutable, Alias("qs.ReadRequirement")]
-public readonly record struct ReadRequirement(
+internal readonly record struct ReadRequirement(
     [property: Id(0)] ReadConsistency Consistency,
     [property: Id(1)] ClusterUuid Cluster,
     [property: Id(2)] LogPosition AtLeast,
@@ -55,7 +41,7 @@ public readonly record struct ReadRequirement(
 }
 
 /// <summary>How a read ended. On the wire: explicit numbers, append-only.</summary>
-public enum ReadStatus : byte
+internal enum ReadStatus : byte
 {
     Unspecified = 0,
     Ok = 1,
@@ -107,7 +93,7 @@ public enum ReadStatus : byte
 /// <summary>A multi-read of one keyspace: all keys from one View.</summary>
 /// <param name="Keys">See <see cref="ReadBlocks.PackKeys(IReadOnlyList{Key})"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.GetManyRequest")]
-public sealed record GetManyRequest(
+internal sealed record GetManyRequest(
     [property: Id(0)] ReadRequirement Requirement,
     [property: Id(1)] Payload Keys)
 {
@@ -118,7 +104,7 @@ public sealed record GetManyRequest(
     [Id(3)] internal byte Hops { get; init; }
 
     /// <summary>
-    /// Not empty if a downstream node wants the values behind its stubs, which may have been replaced since: see <see cref="FetchBlocks"/>.
+    /// Not empty if a downstream node wants the values behind its stubs, which may have been replaced since: see <c>FetchBlocks</c>.
     /// </summary>
     [Id(4)] internal Payload Stubs { get; init; }
 
@@ -129,7 +115,7 @@ public sealed record GetManyRequest(
 /// <param name="Rows">One row per key, in the order of the request; see <see cref="ReadBlocks"/>. Empty unless the status is Ok.</param>
 /// <param name="Problem">For people, where the status is not Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.GetManyAnswer")]
-public sealed record GetManyAnswer(
+internal sealed record GetManyAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Rows,
@@ -137,7 +123,7 @@ public sealed record GetManyAnswer(
 
 /// <summary>What a scan sends of each row, and in which order. On the wire: explicit numbers, append-only.</summary>
 [Flags]
-public enum ScanFlags : byte
+internal enum ScanFlags : byte
 {
     /// <summary>All of each row, in key order.</summary>
     None = 0,
@@ -171,7 +157,7 @@ public enum ScanFlags : byte
 /// <param name="Limit">Most rows of the page, 1 to <see cref="Limits.MaxScanRows"/>; the page may end earlier by size.</param>
 /// <param name="Cursor">The cursor of the page before; empty for the first page.</param>
 [GenerateSerializer, Immutable, Alias("qs.ScanRequest")]
-public sealed record ScanRequest(
+internal sealed record ScanRequest(
     [property: Id(0)] ReadRequirement Requirement,
     [property: Id(1)] Payload Prefix,
     [property: Id(2)] Payload Start,
@@ -191,7 +177,7 @@ public sealed record ScanRequest(
 /// <param name="Rows">Rows with their keys; see <see cref="ReadBlocks"/>.</param>
 /// <param name="Cursor">Where to go on; empty when nothing is left. A page may be short and still have one.</param>
 [GenerateSerializer, Immutable, Alias("qs.ScanAnswer")]
-public sealed record ScanAnswer(
+internal sealed record ScanAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Rows,

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>What a reader sends to <c>POST /v1/KEYSPACE:report</c>, or by the calls of the .NET client.</summary>
 /// <param name="Id">Random, and the same for the life of the reader.</param>

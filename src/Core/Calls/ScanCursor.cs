@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>What a page of a scan was read from. It is the default value in a keyspace that has had no bulk transaction.</summary>
 /// <param name="Bulk">The revision of the keyspace's latest bulk transaction at that page.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>Why a node may lack changes that the hub has committed.</summary>
 [GenerateSerializer, Alias("qs.Staleness")]

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>Names the value that one revision gave one key.</summary>
 internal readonly record struct WantedVersion(Revision Revision, Key Key) : IComparable<WantedVersion>

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>What changed in a keyspace after a position.</summary>
 /// <param name="Requirement">Whose cluster the caller means, and for the first request what the answer must not be older than.</param>
@@ -9,7 +9,7 @@ namespace Quicksilver.Contracts;
 /// <param name="MaxBytes">Most bytes of changes; the first revision always fits.</param>
 /// <param name="MaxWait">Longest wait for a change.</param>
 [GenerateSerializer, Immutable, Alias("qs.WatchRequest")]
-public sealed record WatchRequest(
+internal sealed record WatchRequest(
     [property: Id(0)] ReadRequirement Requirement,
     [property: Id(1)] Payload Prefix,
     [property: Id(2)] LogPosition? After,
@@ -38,7 +38,7 @@ public sealed record WatchRequest(
 /// <param name="Oldest">First revision whose changes the node still has.</param>
 /// <param name="Problem">For people, where the status is not Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.WatchAnswer")]
-public sealed record WatchAnswer(
+internal sealed record WatchAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Changes,

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Contracts;
+namespace Quicksilver.Core;
 
 /// <summary>The keys that a watch selects.</summary>
 internal sealed class WatchPrefixes : IEquatable<WatchPrefixes>

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Remembers when the certificates of the applications that have lately connected end. It is thread-safe.</summary>
 internal sealed class CallerCertificates(TimeProvider time)

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Tells from a certificate how it is renewed. Each answer is one or more sentences, without the last full stop. Only commands are in
@@ -45,7 +45,7 @@ internal static class CertificateAdvice
             CertificateOrigin.HubMachine when held.IsBesideAuthority =>
                 $"{RenewByHand(held, withNewKey: true)}. {AfterNewKey(held)}. "
                 + "If the machine was in other hands, also replace the authority (docs/security.md)",
-            CertificateOrigin.HubMachine => AfterRevocationOfMachine(held.Name, Invitation.HubRegion, hasToken: true),
+            CertificateOrigin.HubMachine => AfterRevocationOfMachine(held.Name, PeerName.HubRegion, hasToken: true),
             CertificateOrigin.Administrator =>
                 $"Run 'rm {AdminKey(held)}' and {Init(held)} "
                 + $"on the hub machine that has made it{HowToSetUp(held)}",
@@ -78,27 +78,27 @@ internal static class CertificateAdvice
                 + "with the --gateway and --directory of its first join";
         }
 
-        var invite = region == Invitation.HubRegion
+        var invite = region == PeerName.HubRegion
             ? $"Run 'qs hub remove {name}' on another hub machine, if {name} is still a member. Run 'qs invite --hub' there"
             : $"Run 'qs invite --region {region} --replace {name}' on a hub machine";
         return $"{invite}, and the command that it prints on the machine of {name}, with its --directory if it was set up with one";
     }
 
     /// <summary>For a machine of <c>quicksilver init</c> or <c>join</c> whose files cannot be used for another reason.</summary>
-    public static string ForMachine(string path) => RenewedFiles.FindCertificates(path) is [var certificate, ..]
+    public static string ForMachine(string path) => PeerCertificate.FindAll(path) is [var certificate, ..]
         ? $"This machine can also get new files. {AfterExpiry(certificate, path)}"
         : "To get new files, move that file away. Then repeat the command that set this machine up, with a new token if it had one";
 
     /// <summary>How an authority that ends is renewed.</summary>
     public static string ForAuthority(X509Certificate2 authority, string file)
     {
-        if (!SigningAuthority.CanRenewItself(authority) || Path.GetFileName(file) != CertificateAuthority.CertificateFile)
+        if (!CertificateFields.CanRenewItself(authority) || Path.GetFileName(file) != CertificateFiles.AuthorityFile)
         {
             return "Renew the authority with the tool that made it";
         }
 
         var directory = Path.GetDirectoryName(Path.GetFullPath(file))!;
-        var command = File.Exists(Path.Combine(directory, CertificateAuthority.KeyFile))
+        var command = File.Exists(Path.Combine(directory, CertificateFiles.AuthorityKeyFile))
             ? $"'qs certificates renew ca --directory {Shell.Word(directory)}'"
             : "'qs certificates renew ca --directory .' in the directory that has ca.key";
         return $"Run {command}, and copy the new ca.pem to all nodes and applications";

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>When a certificate stops being accepted. An authority can sign beyond its own end, so its own date does not tell.</summary>
 internal static class CertificateEnd

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Lines before the first block of a certificate's file, which readers of PEM skip (RFC 7468, 5.2). They record the arguments that a

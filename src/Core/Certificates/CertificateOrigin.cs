@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What has made a certificate, and so how it is renewed. The values are stored in a <see cref="CertificateStamp"/>.</summary>
 internal enum CertificateOrigin : byte
@@ -23,7 +23,7 @@ internal enum CertificateOrigin : byte
     /// <summary>The operator of the chart, with the credentials of its region.</summary>
     JoinedOperator = 6,
 
-    /// <summary>The <see cref="AdminContext"/> of a hub machine.</summary>
+    /// <summary>The <c>AdminContext</c> of a hub machine.</summary>
     Administrator = 7,
 
     OutsideTool = 8,

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The origin of a certificate and the time of its signing, which its serial number records. No right depends on them. The format is
@@ -30,12 +30,12 @@ internal readonly record struct CertificateStamp(CertificateOrigin Origin, DateT
     public static CertificateStamp Of(X509Certificate2 certificate)
     {
         var stamp = Read(certificate);
-        if (CertificateSigning.RenewsItself(certificate) && PeerName.Of(certificate) is { IsNode: true } name)
+        if (CertificateFields.RenewsItself(certificate) && PeerName.Of(certificate) is { IsNode: true } name)
         {
             return stamp with { Origin = name.IsOfHub ? CertificateOrigin.HubMachine : CertificateOrigin.Token };
         }
 
-        return CertificateSigning.FindSource(certificate) is null || stamp.Origin == CertificateOrigin.Administrator
+        return CertificateFields.FindSource(certificate) is null || stamp.Origin == CertificateOrigin.Administrator
             ? stamp
             : stamp with { Origin = CertificateOrigin.Credentials };
     }

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>When a certificate is valid, and when it was signed by its signer's clock.</summary>
 internal readonly record struct CertificateTerm(DateTimeOffset Start, DateTimeOffset IssuedAt, DateTimeOffset End)

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Says why a certificate is not valid under the trusted authorities.</summary>
 internal static class ChainProblems

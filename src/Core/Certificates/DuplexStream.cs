@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Both directions of a connection as one stream, for those who read and write it asynchronously.</summary>
 internal abstract class DuplexStream : Stream

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using static System.IO.Path;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What a certificate and the files around it tell of how it was made. A file that cannot be read counts as missing.</summary>
 /// <param name="path">The certificate's file; null if it is on another machine.</param>
@@ -23,7 +23,7 @@ internal sealed class HeldCertificate(X509Certificate2 certificate, string? path
 
     public string? Region => _name?.Region?.Value;
 
-    public string[] Hosts => CertificateSigning.HostsOf(certificate);
+    public string[] Hosts => CertificateFields.HostsOf(certificate);
 
     public string? Path { get; } = path is null ? null : GetFullPath(path);
 
@@ -37,9 +37,9 @@ internal sealed class HeldCertificate(X509Certificate2 certificate, string? path
         var (stamped, _) => stamped,
     };
 
-    public bool IsBesideAuthority => File.Exists(Beside(CertificateAuthority.KeyFile));
+    public bool IsBesideAuthority => File.Exists(Beside(CertificateFiles.AuthorityKeyFile));
 
-    public string? AuthorityFile => FindNote(CertificateNotes.Authority) ?? Beside(CertificateAuthority.CertificateFile);
+    public string? AuthorityFile => FindNote(CertificateNotes.Authority) ?? Beside(CertificateFiles.AuthorityFile);
 
     /// <summary>The directory of <c>quicksilver init</c> or <c>join</c>; null if it is unknown, as for a copy of the file.</summary>
     public string? MachineDirectory => GetDirectoryName(AuthorityFile) is { } certificates && File.Exists(Combine(certificates, "hub.json"))

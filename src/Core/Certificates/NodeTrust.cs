@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Which servers a client of the HTTP port trusts (docs/proxies.md). Without authorities the system decides. With them only they count:

@@ -1,8 +1,9 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Files of a certificate, in PEM.</summary>
 /// <param name="Certificate">The certificate, with those between it and the authority.</param>
@@ -10,10 +11,16 @@ namespace Quicksilver.Model;
 /// <param name="Authorities">One certificate or more: two while the authority changes.</param>
 internal sealed record CertificateFiles(string Certificate, string Key, string Authorities)
 {
-    /// <summary>Where only the certificate is named, the others are beside it, as <see cref="CertificateAuthority"/> writes them.</summary>
+    /// <summary>Name of the file with the authority's certificate, which every node has.</summary>
+    public const string AuthorityFile = "ca.pem";
+
+    /// <summary>Name of the file with the authority's private key, which no node needs.</summary>
+    public const string AuthorityKeyFile = "ca.key";
+
+    /// <summary>Where only the certificate is named, the others are beside it, as <c>qs certificates</c> writes them.</summary>
     public static CertificateFiles Of(string certificate, string? key = null, string? authorities = null) => new(
         certificate, key ?? Path.ChangeExtension(certificate, ".key"),
-        authorities ?? Path.Combine(Path.GetDirectoryName(certificate) ?? "", CertificateAuthority.CertificateFile));
+        authorities ?? Path.Combine(Path.GetDirectoryName(certificate) ?? "", AuthorityFile));
 }
 
 /// <summary>
@@ -102,6 +109,19 @@ internal sealed class PeerCertificate
     /// <summary>The certificates in a file, one at least. Throws <see cref="CertificateException"/>.</summary>
     public static X509Certificate2Collection ReadAll(string file) => Read(file, Pem.RequireCertificates);
 
+    /// <summary>Empty for a file that is missing or corrupted, which a renewal repairs.</summary>
+    public static X509Certificate2Collection FindAll(string file)
+    {
+        try
+        {
+            return ReadAll(file);
+        }
+        catch (CertificateException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Throws <see cref="CertificateException"/>, also if other users can read the file.</summary>
     public static AsymmetricAlgorithm ReadPrivateKey(string file)
     {
@@ -121,13 +141,13 @@ internal sealed class PeerCertificate
         }
     }
 
-    /// <summary>The certificate's key, if <see cref="RenewedFiles.Install"/> was interrupted before it could rename that file.</summary>
+    /// <summary>The certificate's key, if a renewal was interrupted before it could rename that file.</summary>
     public static AsymmetricAlgorithm? FindStagedKey(string keyFile, X509Certificate2 certificate)
     {
         try
         {
             var key = PrivateFiles.FindStaged(keyFile) is { } staged ? ReadPrivateKey(staged) : null;
-            if (key is null || CertificateSigning.IsOf(certificate, key))
+            if (key is null || CertificateFields.IsOf(certificate, key))
             {
                 return key;
             }
@@ -198,7 +218,7 @@ internal sealed class PeerCertificate
 
     private string? RevocationOf(X509Certificate2 certificate) =>
         KeyId.Of(certificate) is var key
-            && (IsRevoked(key) || (CertificateSigning.FindSource(certificate) is { } source && IsRevoked(source)))
+            && (IsRevoked(key) || (CertificateFields.FindSource(certificate) is { } source && IsRevoked(source)))
             ? $"the certificate of {PeerName.Of(certificate)} with key {key} is revoked"
             : null;
 

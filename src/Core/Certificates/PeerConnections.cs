@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A connection that can be closed if the certificate of its other side loses its trust.</summary>
 /// <param name="Close">Does not throw or block, also if the connection has ended.</param>

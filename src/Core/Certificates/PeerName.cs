@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Whom a certificate is for: <c>quicksilver://CLUSTER/REGION/NODE</c> is a node, <c>quicksilver://CLUSTER/NAME</c> an application that is trusted
@@ -11,6 +12,8 @@ namespace Quicksilver.Model;
 /// <param name="Name">The node, or the application.</param>
 internal sealed record PeerName(string Cluster, RegionName? Region, NodeId Name)
 {
+    public const string HubRegion = "hub";
+
     private const string Scheme = PeerUris.Scheme;
 
     public bool IsNode => Region is not null;
@@ -18,7 +21,7 @@ internal sealed record PeerName(string Cluster, RegionName? Region, NodeId Name)
     /// <summary>True for a hub node and for the application <c>admin</c>, in every <see cref="CertificateMode"/>.</summary>
     public bool HasAllRights => IsNode ? IsOfHub : Name.Value == "admin";
 
-    public bool IsOfHub => Region?.Value == "hub";
+    public bool IsOfHub => Region?.Value == HubRegion;
 
     /// <summary>The principal to which rights for this certificate are granted.</summary>
     public string Principal => Region is { } region ? $"{CertificateRow.Regions}.{region}" : Name.Value;

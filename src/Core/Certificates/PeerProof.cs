@@ -1,13 +1,14 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A signature, with the certificate that made it.</summary>
 /// <param name="Certificates">The certificate of the signer, and those between it and the authority.</param>
 [GenerateSerializer, Immutable, Alias("qs.PeerProof")]
-public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [property: Id(1)] Payload Signature)
+internal sealed record PeerProof([property: Id(0)] Payload[] Certificates, [property: Id(1)] Payload Signature)
 {
     private const int MaxCertificates = 8;
     private const int MaxCertificateBytes = 16 * 1024;

@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Makes the stream of a connection between peers: TLS where there are certificates, else what the socket gives.</summary>
 internal static class PeerStream

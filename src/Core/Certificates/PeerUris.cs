@@ -1,7 +1,7 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The URIs by which a certificate names a node, <c>quicksilver://CLUSTER/REGION/NODE</c>, or an application,

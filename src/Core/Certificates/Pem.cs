@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Certificates and private keys in a text of <see cref="TextFile"/> (RFC 7468). Throws <see cref="FormatException"/> with the line.

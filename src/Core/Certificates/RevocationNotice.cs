@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// How a gateway tells a caller that its certificate is revoked. Both texts travel inside TLS, so the caller knows who answers.

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The nodes whose last connection to this process had a revoked certificate. Safe for concurrent use.</summary>
 internal sealed class RevokedCallers

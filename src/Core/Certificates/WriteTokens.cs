@@ -1,8 +1,9 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What a valid token of <see cref="WriteTokens"/> says.</summary>
 internal sealed record WriteToken(PeerName Signer, string[] Scopes);

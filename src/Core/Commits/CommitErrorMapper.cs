@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Turns the outcome of a write that is no result into the exception that says whether it happened, and what to do.</summary>
 internal static class CommitErrorMapper

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Commits the commands of one client: gives each an operation id, sends it with the same bytes until its outcome is certain, in one call with others, and turns
@@ -11,7 +11,7 @@ namespace Quicksilver.Client;
 /// </summary>
 /// <param name="reads">The link of reads.</param>
 /// <param name="writes">The link of writes, which learns from answers where they should go; null where they go as reads do.</param>
-internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, WriteLink? writes, Session session, QuicksilverClientOptions settings)
+internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, IWriteLink? writes, Session session, QuicksilverClientOptions settings)
 {
     /// <summary>One for the process: a node makes a client for each HTTP request.</summary>
     private static readonly OperationIds s_ids = new();

@@ -1,10 +1,10 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Outcomes of the commands that were handed over together, and what the answer said beside them.</summary>
-public readonly record struct MergedOutcomes(ArraySegment<CommitOutcome> Outcomes, AnswerContext Context);
+internal readonly record struct MergedOutcomes(ArraySegment<CommitOutcome> Outcomes, AnswerContext Context);
 
 /// <summary>
 /// Merges what many callers commit at the same time: while one call is on its way, the next gathers; a lone commit goes at once.
@@ -12,7 +12,7 @@ public readonly record struct MergedOutcomes(ArraySegment<CommitOutcome> Outcome
 /// </summary>
 /// <param name="send">Sends one call. An exception is the fate of all its commands.</param>
 /// <param name="span">How the span of a call is called in a trace.</param>
-public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>> send, string span = Traces.Call)
+internal sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>> send, string span = Traces.Call)
 {
     /// <summary>Most commands that wait for the call before; beyond it the answer is Overloaded.</summary>
     public const int MaxWaitingCommands = 65_536;

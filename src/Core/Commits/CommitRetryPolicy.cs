@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>What the caller of a write does after a try.</summary>
 /// <param name="Failure">Not null: the write ends in this.</param>

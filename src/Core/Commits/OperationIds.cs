@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Makes operation ids. Two that are equal would be one write, so their bytes come from the system's good source; many at a time, because

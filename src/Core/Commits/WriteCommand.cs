@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A command that is encoded once. Its operation id, and the number of its keyspace, are filled in when they are known; every try sends the same bytes.

@@ -4,11 +4,11 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Finds nodes at their HTTP ports, for a client that does not use Orleans.</summary>
 /// <remarks>
@@ -57,7 +57,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         if (_options.Transport is { } transport)
         {
             // Only a node that calls itself has a certificate here.
-            return new NodeHttp { Proxy = ProxyUse.Never }.Open(AddressOf(gateway), transport.ForClient(GatewayProbe.JudgeGateway));
+            return new NodeHttp { Proxy = ProxyUse.Never }.Open(AddressOf(gateway), transport.ForClient(Probe.JudgeGateway));
         }
 
         var http = IsAnonymous ? new() : ClientTokens.Http with { FollowsRedirects = followsRedirects };
@@ -106,7 +106,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         var accepted = gateways.Select(_ => new TaskCompletionSource()).ToList();
         var asked = gateways.Zip(accepted, (gateway, signal) =>
             start is null ? AskAsync(gateway, signal, patience, stop) : AskFirstAsync(gateway, signal, start, stop)).ToList();
-        if (await GatewayDialer.FirstAsync(asked, _options.PreferenceGrace, _time, stop).ConfigureAwait(false) is { } first)
+        if (await Probe.FirstAsync(asked, _options.PreferenceGrace, _time, stop).ConfigureAwait(false) is { } first)
         {
             return new(gateways[first], await asked[first].ConfigureAwait(false));
         }

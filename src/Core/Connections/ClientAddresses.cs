@@ -1,6 +1,6 @@
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Turns the connection string or the URLs of a client's options into gateways and an identity.</summary>
 internal static class ClientAddresses
@@ -36,8 +36,11 @@ internal static class ClientAddresses
     private static QuicksilverClientOptions Apply(ConnectionSettings connection, QuicksilverClientOptions options)
     {
         var hasPrincipal = options.IsOfPrincipal || (connection.Credentials ?? connection.Secret ?? connection.Token) is not null;
-        var canUseGateways = connection.Gateways.Length > 0 && !options.UseHttp && OrleansTransport.IsSupported
-            && (!hasPrincipal || (options.Certificate ?? connection.Certificate) is not null);
+        var hasCertificate = (options.Certificate ?? connection.Certificate) is not null;
+
+        // Without Orleans, a client whose only identity is a certificate is refused at its start, and does not go on as nobody.
+        var canUseGateways = connection.Gateways.Length > 0 && !options.UseHttp
+            && (OrleansTransport.Current is null ? hasCertificate && !hasPrincipal : hasCertificate || !hasPrincipal);
         QuicksilverClientOptions resolved;
         if (canUseGateways || connection.Endpoints.Length == 0)
         {

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Loads the certificate of an application.</summary>
 internal static partial class ClientCertificate

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Connections that are not used any more. Each is kept while calls may be on it, and then closed. Safe for concurrent use.</summary>
 internal sealed class DrainingConnections(TimeProvider time) : IAsyncDisposable

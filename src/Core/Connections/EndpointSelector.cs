@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Times of an <see cref="EndpointSelector"/>.</summary>
 internal sealed record EndpointTimes

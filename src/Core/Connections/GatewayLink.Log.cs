@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <content>What it says in the log.</content>
-public sealed partial class GatewayLink
+internal sealed partial class GatewayLink
 {
     [LoggerMessage(1, LogLevel.Information, "Connected to gateway {Gateway} (node {Node}, region {Region})")]
     private partial void LogUp(string gateway, string node, string region);

@@ -1,8 +1,7 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Keeps one session with one of several gateways: connects to the first that answers, and to the next when that is lost. Its policy says in which
@@ -10,7 +9,7 @@ namespace Quicksilver.Client;
 /// Invariant: it never leaves a session that works unless it has a better one.
 /// Safe for concurrent use. Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
-public sealed partial class GatewayLink : ILink, IAsyncDisposable
+internal sealed partial class GatewayLink : ILink, IAsyncDisposable
 {
     /// <summary>A session that ended sooner by itself was no good: its gateway would be chosen again at once, and again.</summary>
     private static readonly TimeSpan MinLife = TimeSpan.FromSeconds(2);
@@ -50,7 +49,9 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <summary>Makes a link, which does nothing until it is started. Throws <see cref="ArgumentException"/> where the options are not usable.</summary>
     /// <param name="order">The gateways that may be tried now, best first; asked before each try. Null: all of the options.</param>
     public GatewayLink(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers, Func<IReadOnlyList<string>>? order = null)
-        : this(Checked(options, time, loggers), new GatewayPolicy(order ?? (() => options.Gateways), time), new GatewayDialer(options, time, loggers), time, loggers)
+        : this(
+            Checked(options, time, loggers), new GatewayPolicy(order ?? (() => options.Gateways), time),
+            OrleansTransport.Required.CreateDialer(options, time, loggers), time, loggers)
     {
     }
 

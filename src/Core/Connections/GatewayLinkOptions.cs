@@ -1,9 +1,9 @@
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>How a link to a cluster behaves. Each time is more than zero and at most a day.</summary>
-public sealed record GatewayLinkOptions
+internal sealed record GatewayLinkOptions
 {
     /// <summary>Gateways in order of preference, <c>host:port</c>. At least one.</summary>
     public required IReadOnlyList<string> Gateways { get; init; }
@@ -86,8 +86,7 @@ public sealed record GatewayLinkOptions
 }
 
 /// <summary>A host and a port.</summary>
-[GenerateSerializer, Alias("qs.GatewayAddress")]
-public readonly record struct GatewayAddress([property: Id(0)] string Host, [property: Id(1)] int Port)
+internal readonly record struct GatewayAddress(string Host, int Port)
 {
     /// <summary>As <see cref="TryParse"/>; throws <see cref="FormatException"/>.</summary>
     public static GatewayAddress Parse(string text) =>

@@ -1,6 +1,4 @@
-using Quicksilver.Model;
-
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Which of its gateways a link goes to, and when it leaves one that works for a better one. This one stays with the first that answers.

@@ -1,6 +1,4 @@
-using Quicksilver.Contracts;
-
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Finds out when a node does not answer any more.</summary>
 internal static class Heartbeat

@@ -1,6 +1,4 @@
-using Quicksilver.Model;
-
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>An identity at an <c>https</c> URL. It trusts the servers that settings and flags trust with the same connection string.</summary>
 /// <param name="identity">Is disposed with this.</param>

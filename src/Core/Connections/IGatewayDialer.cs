@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A way to one gateway. Disposing it closes it, in bounded time, also where it was never open.</summary>
 internal interface IGatewayConnection : IAsyncDisposable

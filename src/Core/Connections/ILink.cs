@@ -1,9 +1,9 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Where calls get their session from: a port, so that a test can own how sessions come and go.</summary>
-public interface ILink : IAsyncDisposable
+internal interface ILink : IAsyncDisposable
 {
     /// <summary>The session, or null while there is none.</summary>
     LinkSession? Current { get; }

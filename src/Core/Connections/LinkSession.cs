@@ -1,9 +1,7 @@
 using Grpc.Core;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core.Protocol;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A link that is up: to the node behind one gateway, over one Orleans client, or to a node in this process.</summary>
 /// <param name="Node">What can be asked of the node.</param>
@@ -12,11 +10,8 @@ namespace Quicksilver.Client;
 /// Cancelled when the link is known to be lost. Every call must be bound to it: Orleans lets calls in flight hang to their
 /// time-out when a gateway dies.
 /// </param>
-public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gateway, CancellationToken Lost)
+internal sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gateway, CancellationToken Lost)
 {
-    /// <summary>The grains behind the gateway, for what is asked of nodes and not by applications. Throws where the node is in this process: it has none.</summary>
-    public IGrainFactory Grains => (Node as GrainCalls)?.Grains ?? throw new InvalidOperationException($"There are no grains behind {Gateway}.");
-
     /// <summary>What it is secured with; null without TLS.</summary>
     internal PeerTransport? Transport { get; init; }
 
@@ -28,7 +23,7 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
 
     /// <summary>Asks the node whether it is ready. Not for a node in this process.</summary>
     internal Task<NodeHealth> AskHealthAsync() =>
-        Node is GrpcCalls calls ? calls.HealthAsync() : Grains.GetGrain<IClusterGrain>(0).Health().AsTask();
+        Node is GrpcCalls calls ? calls.HealthAsync() : ((IGatewayCalls)Node).HealthAsync();
 
     /// <inheritdoc/>
     public override string ToString() => Gateway;

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The link of a client whose connection string is <c>none</c>, as in the tests of an application.</summary>
 internal sealed class NoLink : ILink

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What Orleans said about a call that was begun, and what that means for a write (docs/internals/design/exactly-once.md):
@@ -12,7 +12,7 @@ namespace Quicksilver.Client;
 /// </list>
 /// Certain are only our typed answers, and a link that was known to be down before the call was begun.
 /// </summary>
-public static class OrleansErrors
+internal static class OrleansErrors
 {
     /// <summary>Whether a write whose call ended in this exception may have happened.</summary>
     public static WriteOutcome OutcomeOf(Exception e) =>

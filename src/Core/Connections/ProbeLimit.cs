@@ -1,7 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The time limit of one probe over TLS. A silent address is given up soon, but a busy node gets more time. Otherwise

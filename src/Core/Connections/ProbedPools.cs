@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Keeps the connections of a client's first probes, so that its first session needs no second TLS handshake. Later

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// That of a client with several gateways: the first whose node is ready. It is inspected before its session is used and every 5 s after that.
@@ -16,6 +16,9 @@ internal sealed partial class ReadinessPolicy(
     IReadOnlyList<string> gateways, TimeSpan returnAfter, Func<LinkSession, Task<NodeHealth>> ask, Func<ClusterUuid> own, Random random, TimeProvider time,
     ILogger logger) : GatewayPolicy(() => gateways, time, new() { ReturnAfter = returnAfter }, random)
 {
+    // The generator of log methods for .NET 8 finds only a field.
+    private readonly ILogger _logger = logger;
+
     private static readonly TimeSpan InspectPeriod = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 

@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Client;
+
+namespace Quicksilver.Core;
 
 /// <summary>The session of a link, and those who wait for one. Thread-safe.</summary>
 internal sealed class SessionSlot(TimeProvider time)

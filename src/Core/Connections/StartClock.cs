@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Client;
+
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The clock of a short-lived process: its timestamps and one-shot timers stand still while a <see cref="GatewayLink"/> loads

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds out whether work waits long in the thread pool of this process. Answers then wait too, and the nodes are not at fault. It has

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What a program may decide by if the error code is not exact enough. The numbers and the names are on the wire, so they are only added.

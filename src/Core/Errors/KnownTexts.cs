@@ -1,6 +1,6 @@
 using static System.StringComparison;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The only file that searches the product's own messages; MessageSearchTests checks that. New code decides by a typed reason instead.

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Whether a write that threw an exception has happened.</summary>

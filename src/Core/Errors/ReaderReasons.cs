@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What the problem of a reader means for the receipt of a change. The numbers and the names are on the wire.</summary>
 [Flags]

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Reasons as lists of names, for JSON and headers. A reason of a later version is left out in both directions.</summary>
 internal static class ReasonNames

@@ -4,8 +4,9 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// Sends the unary calls of one session as frames while it has an upgraded connection, and leaves them to gRPC otherwise. No call

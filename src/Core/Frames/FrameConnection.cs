@@ -2,9 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// The client's side of one upgraded connection. A call ends as it would over gRPC: with its response or an

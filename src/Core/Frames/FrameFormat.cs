@@ -2,9 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
 using Grpc.Core;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// A frame is the length of its head (2 bytes) and of its body (4 bytes), little-endian, then a <see cref="FrameHead"/>, then the

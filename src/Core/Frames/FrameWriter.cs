@@ -1,7 +1,8 @@
 using System.Buffers;
 using Google.Protobuf;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// Writes the frames of a connection, in the order in which they were added. Frames that wait share a write. Safe for concurrent

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// Gets the responses that a call has before its last one. The caller's code runs only in

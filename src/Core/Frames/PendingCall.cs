@@ -1,8 +1,7 @@
 using System.Buffers;
 using Grpc.Core;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>
 /// A call that waits for its answer. The caller's code runs only in <see cref="IThreadPoolWorkItem.Execute"/> or on the thread

@@ -1,6 +1,6 @@
 using Grpc.Core;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>The node has made a call whose response does not fit into a frame. Its status says nothing of the outcome of a write.</summary>
 internal sealed class ResponseTooLargeException(bool mayRepeat)

@@ -1,5 +1,6 @@
 using Newtonsoft.Json;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -21,7 +22,7 @@ public sealed record AuditFilter
     [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(3)] public int Limit { get; init; } = 100;
 
-    /// <summary>True to name every key of an ordinary transaction. <see cref="AuditKeys"/> reads those of a bulk transaction.</summary>
+    /// <summary>True to name every key of an ordinary transaction. <c>AuditKeys</c> reads those of a bulk transaction.</summary>
     [field: NonSerialized] internal bool WithAllKeys { get; init; }
 
     /// <inheritdoc cref="AuditRequest.KeysAfter"/>

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Prefixes that were deleted with all their keys. A key looks up its own beginnings, however many prefixes there are.</summary>
 internal sealed class DeletedPrefixes

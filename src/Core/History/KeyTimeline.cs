@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The contents that one copy of a staged keyspace has had for a key, as hashes, up to the present.</summary>
 /// <param name="changes">The oldest first. Invariant: none is missing after the first, and nothing is known before it.</param>
@@ -25,7 +25,7 @@ internal sealed class KeyTimeline(List<KeyTimeline.Content> changes)
         {
             var answer = await history.AskAsync(key.Memory, HistoryFlags.ValuesOnly, upTo, after, limit, cancellation)
                 .ConfigureAwait(false);
-            changes.AddRange(history.Unpack(answer).Select(version => new Content(version.Revision, RolloutClient.HashOf(version.Entry))));
+            changes.AddRange(history.Unpack(answer).Select(version => new Content(version.Revision, RolloutReader.HashOf(version.Entry))));
             maxRequests--;
             return answer;
         }
@@ -119,7 +119,7 @@ internal sealed class KeyTimeline(List<KeyTimeline.Content> changes)
 
         await foreach (var (put, entry) in new PastValues(history, null, cancellation).ReadAsync(puts).ConfigureAwait(false))
         {
-            contents[put.Key].Add(new(put.ChangedAt, RolloutClient.HashOf(entry)));
+            contents[put.Key].Add(new(put.ChangedAt, RolloutReader.HashOf(entry)));
         }
 
         return contents.ToDictionary(one => one.Key, one => new KeyTimeline([.. one.Value.OrderBy(content => content.Since)]));

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Asks for the past of one keyspace, as often as it takes: each answer is bounded, and says where to go on.</summary>
 internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, QuicksilverClient client) : IKeyspaceHistory

@@ -1,8 +1,8 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Copies the rows that the hub has kept of a deleted keyspace into one that exists: at one revision if they fit, and else in batches.

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Where the past of a staged keyspace is. Writers changed the stable copy before <see cref="Since"/>, and the writers' keyspace after it.
@@ -53,7 +54,7 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
         try
         {
             return RolloutNames.AsNext(keyspace) is not null
-                && await new RolloutClient(client).FindAsync(keyspace, ReadOptions.Session, cancellation).ConfigureAwait(false) is not null;
+                && await new RolloutReader(client).FindAsync(keyspace, ReadOptions.Session, cancellation).ConfigureAwait(false) is not null;
         }
         catch (QuicksilverException e) when (IsOutOfReach(e))
         {

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Plans to set the writers' keyspace to what the stable copy served at a revision. The past of the writers' keyspace itself has values
@@ -117,7 +117,7 @@ internal sealed class StagedUndo(
         }
 
         var keys = written.Values.Where(step => step.ChangedAt > filled).Select(step => step.Key).ToHashSet();
-        var copies = new RolloutClient(client) { Prefix = prefix };
+        var copies = new RolloutReader(client) { Prefix = prefix };
         await foreach (var difference in copies.CompareAsync(Stable.Name.Value, Next.Name.Value, cancellation).ConfigureAwait(false))
         {
             if (keys.Add(difference.Key) && keys.Count > UndoPlanner.MaxPlannedKeys)
@@ -141,7 +141,7 @@ internal sealed class StagedUndo(
             {
                 if (entry is not null)
                 {
-                    heads.Add(key, new(entry.Revision, RolloutClient.HashOf(entry), entry.ExpiresAt is not null));
+                    heads.Add(key, new(entry.Revision, RolloutReader.HashOf(entry), entry.ExpiresAt is not null));
                 }
             }
         }

@@ -1,4 +1,5 @@
 using Newtonsoft.Json;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds out what keys with a prefix were at a revision, from their changes alone: first those after it, which say what was changed, then those before

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Carries out one plan as a list of changes, each on the condition that its key is as the plan saw it.</summary>
 internal sealed class UndoWriter(KeyspaceHistory history, UndoPlan plan, CancellationToken cancellation)

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds out what became of the versions that writers made of a staged key. The hub does not record that, so it compares the histories
@@ -43,7 +44,7 @@ internal static class VersionMarks
 
     private static VersionOutcome OutcomeOf(KeyVersion version, KeyTimeline next, KeyTimeline ring, KeyTimeline stable)
     {
-        var (written, hash) = (version.Revision, RolloutClient.HashOf(version.Entry));
+        var (written, hash) = (version.Revision, RolloutReader.HashOf(version.Entry));
         if (next.At(written) is null)
         {
             return VersionOutcome.Unknown;

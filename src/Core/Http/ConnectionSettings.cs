@@ -2,7 +2,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A connection string. No message quotes it, as it may contain a secret.</summary>
 internal sealed partial class ConnectionSettings

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Replaces the errors of a forward proxy. The runtime quotes the proxy's URL with its password if it refuses, and does not mention the

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>When a client uses the forward proxy that its environment names, as in <c>HTTPS_PROXY</c> and <c>NO_PROXY</c>.</summary>
 internal enum ProxyUse

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The headers by which a reader keeps watches at two different nodes.</summary>
 internal static class WatchHeaders

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Name of a place where applications read, for example <c>eu</c>: 1 to 63 of <c>a-z 0-9 . _ -</c>, starting with a letter
@@ -11,7 +12,7 @@ namespace Quicksilver.Model;
 [GenerateSerializer, Immutable, Alias("qs.RegionName")]
 [JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 [TypeConverter(typeof(TextConverter))]
-public readonly record struct RegionName
+internal readonly record struct RegionName
 {
     [Id(0)] private readonly string? _value;
 

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Tells a truncated or wrong list from a usual night, for a job without a limit of its own (docs/internals/design/imports.md).</summary>
 internal static class DefaultDeleteLimit

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Compares the total of an import's deletions with the job's own limits, or with the default limit.</summary>
 internal sealed class DeletionCheck(ImportSettings settings, InputKeys input)

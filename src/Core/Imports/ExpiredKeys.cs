@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Counts the keys whose last row in an import has expired.</summary>
 /// <param name="isLive">True if rows are written while later ones are compared.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The rows of one comparison.</summary>
 internal sealed class ImportBatch

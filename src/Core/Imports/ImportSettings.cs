@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Client;
+
+namespace Quicksilver.Core;
 
 /// <summary>How an <see cref="Importer"/> works. <c>qs import</c> and <see cref="ReplaceOptions"/> both lead here.</summary>
 internal sealed record ImportSettings

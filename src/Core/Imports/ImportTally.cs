@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Counts the rows of an import whose outcome is final.</summary>
 internal sealed class ImportTally(Action<ListChange>? onRow)

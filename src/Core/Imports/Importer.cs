@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds the differences between a stream of rows and a keyspace, and gives them to a <see cref="ListWriter"/>
@@ -379,7 +380,7 @@ internal sealed class Importer : IAsyncDisposable
     {
         var name = _keyspace.Name.Value;
         if (GuardReads.FindOwnKeyspace(_keyspace) is { } own
-            && await new RolloutClient(own.Client).FindAsync(name, ReadOptions.Session, _cancellation).ConfigureAwait(false)
+            && await new RolloutReader(own.Client).FindAsync(name, ReadOptions.Session, _cancellation).ConfigureAwait(false)
                 is var (staged, _) && name != RolloutNames.Next(staged))
         {
             throw new QuicksilverException(

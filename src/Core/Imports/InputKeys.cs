@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Remembers the keys of a replacement's input, and finds the stored keys that must still change.</summary>
 internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyMemory<byte> prefix)

@@ -1,9 +1,8 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A map that keeps 12 bytes of each key in place of the key. Two of its keys collide with a probability below 1e-14. It has many small

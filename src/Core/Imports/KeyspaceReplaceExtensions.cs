@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;

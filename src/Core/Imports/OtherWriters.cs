@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Makes a keyspace equal to the input of a replacement, whatever others write between the comparison and the commit.</summary>
 internal sealed class OtherWriters(

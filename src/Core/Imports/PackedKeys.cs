@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A list of ascending keys. Each has only the bytes in which it differs from the key before it.</summary>
 internal sealed class PackedKeys

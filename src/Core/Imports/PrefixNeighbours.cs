@@ -1,7 +1,7 @@
 using System.Text;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Recognises the keys that a prefix includes by accident, such as <c>tenant/10/a</c> if the prefix is <c>tenant/1</c>. The input shows

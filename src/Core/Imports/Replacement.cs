@@ -1,7 +1,8 @@
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>One call of <see cref="KeyspaceReplaceExtensions"/>. It checks the application's rows, and gives them to an importer.</summary>
 internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, CancellationToken cancellation)

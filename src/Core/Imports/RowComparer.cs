@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Compares the rows of an import with the stored ones, with many reads in flight, and passes them on in their order.</summary>
 /// <param name="onCompared">Gets each batch. Its <see cref="ImportBatch.After"/> is the last own transaction that the read includes.</param>

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The hashes of the rows that a prefix had at the start of a large import. A scan costs a node far less than a get of each key.

@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Reads what a keyspace has, for an import. Invariant: each read includes all writes that the hub had acknowledged when it began.

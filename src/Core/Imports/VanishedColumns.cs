@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds the columns that an import would drop: members of JSON objects that most stored rows have, and that none of the rows has

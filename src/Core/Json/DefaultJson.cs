@@ -2,8 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The JSON settings of calls without a <see cref="JsonTypeInfo{T}"/>.</summary>
 [RequiresUnreferencedCode(KeyspaceJsonExtensions.Reflection), RequiresDynamicCode(KeyspaceJsonExtensions.Reflection)]

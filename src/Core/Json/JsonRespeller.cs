@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Rewrites the few strings of the serializer that <see cref="JsonNormalizer"/> would not read back as they are.</summary>
 internal static class JsonRespeller

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;

@@ -1,7 +1,9 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>Binary form of keyspace settings, in commands and in catalog rows: version, shard count, switches.</summary>
-public static class KeyspaceSettingsFormat
+internal static class KeyspaceSettingsFormat
 {
     private const byte Version = 1;
 

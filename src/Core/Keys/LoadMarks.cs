@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What fills a prefix. Only a load of the same kind ends an unfinished one, so an import cannot end an undelete.</summary>
 internal enum LoadKind : byte

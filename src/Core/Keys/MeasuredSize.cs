@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What a node knows of the size of some keys.</summary>
 /// <param name="Bytes">Of the keys, their values and their metadata, without compression.</param>

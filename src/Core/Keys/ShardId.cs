@@ -1,13 +1,14 @@
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// One disjoint part of a keyspace: a range of slots. The pair is also the key of the grain that serves it, as one 64-bit
 /// integer: keyspace id in the upper half, shard number in the lower.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.ShardId")]
-public readonly record struct ShardId([property: Id(0)] KeyspaceId Keyspace, [property: Id(1)] ushort Number)
+internal readonly record struct ShardId([property: Id(0)] KeyspaceId Keyspace, [property: Id(1)] ushort Number)
 {
     /// <summary>The shard that holds a slot when its keyspace has <paramref name="shardCount"/> shards (1 to 1,024).</summary>
     public static ShardId Of(KeyspaceId keyspace, SlotId slot, int shardCount)

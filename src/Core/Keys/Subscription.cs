@@ -1,13 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Which keyspaces a replica holds: all, or those whose name matches one of some patterns, where <c>*</c> stands for any characters. The
 /// catalog is always among them. Immutable, without patterns that others of it cover; two are equal where they mean the same.
 /// </summary>
-public sealed class Subscription : IEquatable<Subscription>
+internal sealed class Subscription : IEquatable<Subscription>
 {
     /// <summary>Most patterns.</summary>
     public const int MaxPatterns = 64;

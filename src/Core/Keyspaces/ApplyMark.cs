@@ -1,8 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The metadata of a key that <c>qs apply</c> wrote: <c>qs-apply OWNER sha256:HASH NOTE qs-input:INPUT</c>. It is stored data.

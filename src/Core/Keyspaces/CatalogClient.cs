@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The catalog over the link.</summary>
 internal sealed class CatalogClient(QuicksilverClient client) : ICatalog

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>What a table needs to know of the embedded replica that its keyspace belongs to.</summary>
 internal interface IEmbeddedKeyspace : IClientKeyspace

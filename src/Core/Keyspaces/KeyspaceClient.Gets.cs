@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <content>Reads of one key, alone or merged.</content>
 internal sealed partial class KeyspaceClient

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <content>Values that are too long for a row: they are written and read in parts.</content>
 internal sealed partial class KeyspaceClient

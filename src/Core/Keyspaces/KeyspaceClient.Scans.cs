@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <content>Scans: of rows, and of what they are without their values.</content>
 internal sealed partial class KeyspaceClient

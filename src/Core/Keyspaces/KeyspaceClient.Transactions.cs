@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <content>Transactions, which are ordinary or bulk according to their size.</content>
 internal sealed partial class KeyspaceClient

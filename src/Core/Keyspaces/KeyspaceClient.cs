@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The operations of one keyspace. Its <see cref="KeyspaceBinding"/> says which copy they go to.</summary>
 internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClient client) : IKeyspace, IClientKeyspace

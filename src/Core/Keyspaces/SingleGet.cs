@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The call for one key. A keyspace uses it again for its next get, in place of a new closure. For one get at a time.</summary>
 internal sealed class SingleGet

@@ -1,8 +1,8 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Asks for the size of a keyspace. Each request lets the node count a further part of it.</summary>
 internal static class SizeRead

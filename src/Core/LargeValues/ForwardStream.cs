@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A stream that is only read, from its beginning to its end.</summary>
 internal abstract class ForwardStream : Stream

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A value that the cluster keeps in parts: what the row of its key says of it, and the way to the parts.</summary>
 /// <param name="key">The key that it is, or was, the value of.</param>

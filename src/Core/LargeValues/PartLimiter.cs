@@ -1,12 +1,12 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Places for parts of large values, in one direction: whoever sends or reads many of them at once waits here, and not in memory. Any number of callers at the same
 /// time.
 /// </summary>
-internal sealed class PartPlaces
+internal sealed class PartLimiter
 {
     /// <summary>4 MiB of them.</summary>
     private const int MaxParts = 16;

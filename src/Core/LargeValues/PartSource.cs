@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Cuts a value into parts. One caller at a time asks for the next one; parts are given back in any order.</summary>
 internal interface IPartSource

@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Names the parts of one large value: 128 random bits, drawn anew for each upload, also of the same bytes.</summary>
 [GenerateSerializer, Immutable, Alias("qs.ValueId")]
-public readonly record struct ValueId([property: Id(0)] ulong High, [property: Id(1)] ulong Low)
+internal readonly record struct ValueId([property: Id(0)] ulong High, [property: Id(1)] ulong Low)
 {
     /// <summary>Bytes of the binary form: two big-endian 64-bit halves, high first.</summary>
     public const int SizeBytes = 16;

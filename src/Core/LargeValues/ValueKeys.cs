@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The keys that large values take in the keyspace of their key, behind all that applications sensibly use. Each value has a head, which says what key

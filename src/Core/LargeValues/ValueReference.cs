@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What the row of a key has in place of a value over <see cref="Limits.MaxValueBytes"/>: where the parts of the value are, and what they make
@@ -7,7 +9,7 @@ namespace Quicksilver.Model;
 /// <param name="LengthBytes">Length of the value.</param>
 /// <param name="Hash">XxHash128 of the value. It finds damage; it is not a signature.</param>
 [GenerateSerializer, Immutable, Alias("qs.ValueReference")]
-public readonly record struct ValueReference(
+internal readonly record struct ValueReference(
     [property: Id(0)] ValueId Id,
     [property: Id(1)] long LengthBytes,
     [property: Id(2)] int PartBytes,

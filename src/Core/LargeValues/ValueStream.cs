@@ -1,7 +1,6 @@
 using System.IO.Hashing;
-using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A range of a large value, read part by part. Asks for the next parts while the reader is busy with one: more of them the longer it has to wait, so that

@@ -2,7 +2,7 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Sends the parts of a large value, a few at a time, each in a transaction of its own. Nobody sees them before a transaction refers to them, and the cluster

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Compares all deletions of a list with the guard of the keyspace, if the hub will not see them in one transaction.</summary>
 /// <param name="overrides">True if the transactions of the list override guards.</param>

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The changes of a list that wait for their check, packed into pages. What exceeds a bulk transaction goes to a temporary file.

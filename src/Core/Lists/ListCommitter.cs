@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Sends the transactions of a list, and counts what the hub has answered.</summary>
 internal sealed class ListCommitter(IKeyspace keyspace, ListSettings settings, CancellationToken cancellation)

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Commits one transaction of a list.</summary>
 internal delegate ValueTask<CommitResult> ListCommit(

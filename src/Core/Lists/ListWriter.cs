@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The one path by which a list of changes is written: at one revision if it fits a bulk transaction, and otherwise in batches, if

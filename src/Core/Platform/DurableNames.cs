@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Makes the names in a directory survive a power cut, on Linux only. The runtime has no call for this.</summary>
 internal static class DurableNames

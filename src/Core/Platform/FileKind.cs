@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Tells a regular file from a pipe, a device or a socket, which the runtime does not.</summary>
 internal static class FileKind

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The owner and the kind of a directory entry itself, and not of what it links to. Linux only.</summary>
 /// <param name="Names">The number of its hard links.</param>

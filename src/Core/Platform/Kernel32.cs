@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The calls into Windows. A caller checks the system first.</summary>
 [SuppressMessage("Interoperability", "SYSLIB1054", Justification = "Generated calls need unsafe code, which this package does not allow.")]

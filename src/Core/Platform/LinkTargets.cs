@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Finds the file that is replaced when a program writes to a symbolic link.</summary>
 internal static class LinkTargets

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What file systems do differently: free space, error codes, and the replacement of a file that is open.</summary>
 internal static class LocalDisk

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 
-namespace Quicksilver.Testing;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Free TCP ports on loopback that no other lease gets, in any process, also while the node is stopped. The lock is the UDP port of the same number,

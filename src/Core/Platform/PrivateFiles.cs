@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Files and directories that only their owner can read: keys, data and backups. What exists keeps its mode. On Windows they inherit the rights of

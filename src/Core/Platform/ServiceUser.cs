@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The user of the unit in infra/systemd. It can replace any name in its folders with a link, at any moment.

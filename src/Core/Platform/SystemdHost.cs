@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The places that the unit in infra/systemd names, and whether this machine can run it.</summary>
 internal static class SystemdHost

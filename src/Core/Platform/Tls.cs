@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The versions and cipher suites of TLS that each system can use.</summary>
 internal static class Tls

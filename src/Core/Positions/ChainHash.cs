@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Hashing;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Running hash over a log: <c>H(n) = XxHash128(H(n-1) || digest(n))</c>, where digest(n) is the XxHash128 of the bytes of
@@ -10,7 +10,7 @@ namespace Quicksilver.Model;
 /// the same records in the same order. It detects damage and divergence; it is not a signature.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.ChainHash")]
-public readonly record struct ChainHash([property: Id(0)] ulong High, [property: Id(1)] ulong Low)
+internal readonly record struct ChainHash([property: Id(0)] ulong High, [property: Id(1)] ulong Low)
 {
     /// <summary>Bytes of the binary form: two big-endian 64-bit halves, high first.</summary>
     public const int SizeBytes = 16;

@@ -1,6 +1,7 @@
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The difference between log time and a wall clock.</summary>
 internal static class ClockSkew

@@ -1,13 +1,14 @@
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A restore of the hub that a node has heard of, and whose data it does not have.</summary>
 /// <param name="History">That of the restored hub.</param>
 /// <param name="Source">Who reported it, for people, such as <c>replica eu-0</c>.</param>
 /// <param name="Gateway">Of that node; null if it is not known.</param>
 [GenerateSerializer, Immutable, Alias("qs.HeardRestore")]
-public sealed record HeardRestore([property: Id(0)] HistoryId History, [property: Id(1)] string Source, [property: Id(2)] string? Gateway)
+internal sealed record HeardRestore([property: Id(0)] HistoryId History, [property: Id(1)] string Source, [property: Id(2)] string? Gateway)
 {
     /// <summary>The command that declares the restore a mistake.</summary>
     internal string Command => $"qs hub dismiss-restore {History}";

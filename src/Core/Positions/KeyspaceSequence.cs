@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Dense position within one keyspace's part of the change log, from 1. It lets a replica that follows only some keyspaces
@@ -10,7 +11,7 @@ namespace Quicksilver.Model;
 [GenerateSerializer, Immutable, Alias("qs.KeyspaceSequence")]
 [JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 [TypeConverter(typeof(TextConverter))]
-public readonly record struct KeyspaceSequence([property: Id(0)] long Value) : IComparable<KeyspaceSequence>
+internal readonly record struct KeyspaceSequence([property: Id(0)] long Value) : IComparable<KeyspaceSequence>
 {
     /// <summary>Before the first record of the keyspace.</summary>
     public static readonly KeyspaceSequence None;

@@ -1,13 +1,14 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Position of one entry in the private Raft log of the hub, from 1. Spokes never see it.</summary>
 [GenerateSerializer, Immutable, Alias("qs.LogIndex")]
 [JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 [TypeConverter(typeof(TextConverter))]
-public readonly record struct LogIndex([property: Id(0)] long Value) : IComparable<LogIndex>
+internal readonly record struct LogIndex([property: Id(0)] long Value) : IComparable<LogIndex>
 {
     /// <summary>Before the first entry.</summary>
     public static readonly LogIndex None;

@@ -1,8 +1,8 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Raft leadership epoch. It decides who may write; nothing else does.</summary>
 [GenerateSerializer, Immutable, Alias("qs.Term")]
-public readonly record struct Term([property: Id(0)] long Value) : IComparable<Term>
+internal readonly record struct Term([property: Id(0)] long Value) : IComparable<Term>
 {
 
     /// <inheritdoc/>

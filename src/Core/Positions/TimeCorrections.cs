@@ -1,6 +1,7 @@
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// How the hub's time was set back after it had jumped ahead (docs/internals/design/time.md). Log time never goes back, so these convert

@@ -1,7 +1,7 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>As <see cref="Wire"/>, for the audit.</summary>
 internal static class AuditWire

@@ -2,10 +2,9 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>The calls of a node at its HTTP port.</summary>
 internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, TimeProvider time) : INodeCalls
@@ -32,7 +31,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         new(TraceHeaders(), (time.GetUtcNow() + responseTimeout).UtcDateTime, cancellation);
 
     private static Metadata? TraceHeaders() =>
-        CarriedTrace.Headers is { } trace ? [.. trace.Select(header => new Metadata.Entry(header.Key, (string)header.Value))] : null;
+        CarriedTrace.Headers is { } trace ? [.. trace.Select(header => new Metadata.Entry(header.Name, header.Value))] : null;
 
     /// <summary>
     /// Says what the node said where trying again does not help: nothing was done. All else says nothing of the fate of a write, as with Orleans, and is
@@ -81,7 +80,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         };
     }
 
-    public async ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(Contracts.ListKeyspacesRequest request, CancellationToken cancellation)
+    public async ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(Core.ListKeyspacesRequest request, CancellationToken cancellation)
     {
         var answer = await CallAsync(node.ListKeyspacesAsync(
             new() { Requirement = request.Requirement.ToWire(), After = request.After?.Value ?? "", Limit = request.Limit }, Options(cancellation))).ConfigureAwait(false);
@@ -89,7 +88,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, Contracts.GetManyRequest request, CancellationToken cancellation)
+    public async ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, Core.GetManyRequest request, CancellationToken cancellation)
     {
         if (_lastRequirement is not { } required || required.Item1 != request.Requirement)
         {
@@ -119,7 +118,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Problem.ToProblem());
     }
 
-    public async ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, Contracts.ScanRequest request, CancellationToken cancellation)
+    public async ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, Core.ScanRequest request, CancellationToken cancellation)
     {
         var answer = await CallAsync(node.ScanAsync(
             new()
@@ -132,14 +131,14 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Cursor.ToPayload(), answer.Problem.ToProblem());
     }
 
-    public async ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, Contracts.WatchRequest request, CancellationToken cancellation) =>
+    public async ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, Core.WatchRequest request, CancellationToken cancellation) =>
         (await CallAsync(node.WatchAsync(request.ToWire(keyspace), Options(cancellation))).ConfigureAwait(false)).ToWatchAnswer();
 
     /// <summary>
     /// Sends the request of a watch that the node may answer in parts. Returns null if it cannot go as a frame. The task has the last
     /// answer, or null if that is too large for a frame.
     /// </summary>
-    public Task<WatchAnswer?>? TryStream(KeyspaceId keyspace, Contracts.WatchRequest request, IPartReceiver parts, CancellationToken cancellation) =>
+    public Task<WatchAnswer?>? TryStream(KeyspaceId keyspace, Core.WatchRequest request, IPartReceiver parts, CancellationToken cancellation) =>
         Frames?.TryCall(s_watch, request.ToWire(keyspace), Options(cancellation), parts) is { } framed ? AwaitLastAsync(framed) : null;
 
     private async Task<WatchAnswer?> AwaitLastAsync(Task<ReadResponse> framed)
@@ -159,7 +158,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         }
     }
 
-    public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, Contracts.HistoryRequest request, CancellationToken cancellation)
+    public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, Core.HistoryRequest request, CancellationToken cancellation)
     {
         var message = new HistoryRequest
         {

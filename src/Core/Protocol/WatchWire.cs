@@ -1,12 +1,11 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>Converts the requests and answers of a watch to and from the messages of <c>sdk.proto</c>.</summary>
 internal static class WatchWire
 {
-    public static WatchRequest ToWire(this Contracts.WatchRequest request, KeyspaceId keyspace) => new()
+    public static WatchRequest ToWire(this Core.WatchRequest request, KeyspaceId keyspace) => new()
     {
         Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(),
         After = request.After?.ToWire(), MaxBytes = request.MaxBytes, MaxWaitMs = (long)request.MaxWait.TotalMilliseconds,

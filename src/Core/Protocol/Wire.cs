@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Protocol;
+namespace Quicksilver.Core.Protocol;
 
 /// <summary>The messages of <c>sdk.proto</c>, to and from those of <see cref="INodeCalls"/>. What comes from the other side may be anything.</summary>
 internal static class Wire

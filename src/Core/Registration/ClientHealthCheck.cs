@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Asks the client's node. It is never unhealthy: an outage of the store must not make all applications unready.</summary>
 internal sealed class ClientHealthCheck(IQuicksilverClient client) : IHealthCheck

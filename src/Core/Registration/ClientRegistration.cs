@@ -7,10 +7,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Serialization;
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>One client in the services of an application, and where its options come from.</summary>
 /// <param name="key">Null for the client without a key.</param>
@@ -81,12 +80,7 @@ internal sealed class ClientRegistration(IServiceCollection services, string? ke
         services.AddSingleton(this);
         services.AddSingleton<IHostedService, StartCheck>(provider => new(() => Check(provider)));
         AddHealthCheck();
-        if (OrleansTransport.IsSupported)
-        {
-            // A grain that lets our exception pass must be able to send its inner exceptions too.
-            services.Configure<ExceptionSerializationOptions>(exceptions => exceptions.SupportedNamespacePrefixes.UnionWith(["Grpc.Core", "Quicksilver"]));
-        }
-
+        OrleansTransport.Current?.AddTo(services);
         return this;
     }
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Reads the options of a client from the configuration. .NET's binder is not used: it ignores a single gateway, takes a deadline

@@ -1,9 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A table in the services of an application: the host waits for its first load, and has a health check for it.</summary>
 internal sealed class HostedTable<T>(IQuicksilverClient client, string keyspace, TableOptions<T> options, Func<bool> isInUse)

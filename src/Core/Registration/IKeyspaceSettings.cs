@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Marks the configuration provider of a keyspace. It is never asked for a connection string: a keyspace that was imported from an

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>An embedded replica, which a table may need before the host has started it.</summary>
 internal interface IStartsEarly

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
 

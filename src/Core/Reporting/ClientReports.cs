@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Owns the reporters of one client, one for each table and each staged keyspace that it reads, and sends for them. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing.")]
@@ -100,13 +100,13 @@ internal sealed class ClientReports(
                 return ReportDelivery.Accepted;
             }
 
-            if (!OrleansTransport.IsSupported || session.Node is not GrainCalls)
+            if (session.Node is not IGatewayCalls gateway)
             {
                 return ReportDelivery.Skipped;
             }
 
-            var (grain, message) = (session.Grains.GetGrain<IReportGrain>(0), request.ToReport());
-            problem = await grain.Take(replica?.NameOf(message.Cursor.Keyspace, keyspace) ?? keyspace, message).AsTask()
+            var message = request.ToReport();
+            problem = await gateway.ReportAsync(replica?.NameOf(message.Cursor.Keyspace, keyspace) ?? keyspace, message)
                 .WaitOrAbandonAsync(session, options.Deadline, client.Requests.Time, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)

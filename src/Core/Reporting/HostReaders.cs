@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The readers of one application host, which its settings, flags, clients and tables share. Thread-safe.</summary>
 internal sealed class HostReaders

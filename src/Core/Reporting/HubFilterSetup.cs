@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Gives SignalR a <see cref="HubCallCounter"/>. The interface is contravariant, so this configures options of any type.</summary>
 internal sealed class HubFilterSetup(ReportingHost host) : IConfigureOptions<object>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>An open table of a host, for the packages that do not know the client.</summary>
 internal interface IHostTable

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>An embedded replica, whose client reads in this process and reports to the upstream.</summary>
 internal interface ILocalReplica

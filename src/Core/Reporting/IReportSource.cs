@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What a <see cref="StateReporter"/> reports about: one keyspace, as one part of an application reads it.</summary>
 internal interface IReportSource

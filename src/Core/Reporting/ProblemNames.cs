@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Names the faults in the reports of one reader. A rollout takes each name that it has not seen for a new problem, and a report has room

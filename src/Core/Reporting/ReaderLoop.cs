@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Reports for all parts of a host that read one keyspace. It ends with the last of them. Safe for concurrent use.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing.")]

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The parts of a reader that use one copy of its keyspace, with what each of them served at one moment.</summary>
 internal sealed class ReaderParts(string copy, (StateReporter Part, ReaderState Served)[] parts)

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The values of one keyspace that the application cannot use. Safe for concurrent use.</summary>
 internal sealed class Rejections

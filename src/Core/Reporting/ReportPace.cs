@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What has happened to a reader since its last report.</summary>
 [Flags]

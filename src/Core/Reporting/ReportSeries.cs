@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The reports that share one ID. They use the connection of one part, the carrier, for as long as that works. Calls must not overlap.

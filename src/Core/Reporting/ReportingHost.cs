@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What reports need from the application's host: when it runs, its health checks, and how it ends. Thread-safe.</summary>
 internal sealed class ReportingHost

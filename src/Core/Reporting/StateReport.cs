@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A report, whichever transport carries it. Invariant: as JSON, it fits into 8 KiB.</summary>
 /// <remarks>That leaves out its operations, exceptions and unused keys, which are sent only to a node that asks for them.</remarks>

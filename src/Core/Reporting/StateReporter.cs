@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// One part of a reader: settings, flags, a table, or the reads of a client. The parts of a host share a <see cref="ReaderLoop"/>, which

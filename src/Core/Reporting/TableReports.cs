@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What one table reports, whether or not its keyspace is staged. Invariant: no healthy report is ahead of the published state, also

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Tasks whose end is not waited for any more. How they end is nobody's business then, but somebody has to look.</summary>
 internal static class AbandonedTask

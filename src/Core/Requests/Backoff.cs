@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The growing pause between two tries of one operation. Half of it is random, so that clients that failed together do not retry together.</summary>
 /// <param name="first">The longest first pause; each next one is twice as long, up to <see cref="Max"/>.</param>

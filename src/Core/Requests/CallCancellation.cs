@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The token of one call over a link: cancelled when any of its sources is, and never throwing into them. Orleans throws out of the cancellation

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The time that one operation may take, over everything it needs: connecting, finding its keyspace, all tries.</summary>
 internal readonly struct Deadline(TimeProvider time, TimeSpan limit)

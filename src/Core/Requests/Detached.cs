@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Starts work that outlives the scopes, the trace and the grain of its caller.</summary>
 internal static class Detached

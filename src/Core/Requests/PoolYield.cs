@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Awaited, goes on behind what the thread pool has been given before. A forced yield of a task goes to the front: callers that were answered a moment

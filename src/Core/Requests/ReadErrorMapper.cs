@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Turns the status of a read that was not Ok into the exception that says what to do.</summary>
 internal static class ReadErrorMapper

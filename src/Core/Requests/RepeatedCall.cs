@@ -1,7 +1,4 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
-
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A call with commands that was sent a second time because its answer is late. Both copies have the same operation ids, so each command takes effect once.

@@ -1,7 +1,4 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
-
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>What becomes of writes at a hub whose history was replaced by a restore.</summary>
 internal static class ReplacedHub

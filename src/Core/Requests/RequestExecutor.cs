@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Begins the operations of one client, and makes its reads over a link until they are answered or the deadline passes.</summary>
 internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions options, TimeProvider time)
@@ -95,7 +95,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
 
                 next = policy.OnAnswer(answer, deadline);
             }
-            catch (QuicksilverException e) when (connection?.Node is GrainCalls
+            catch (QuicksilverException e) when (connection?.Node is IGatewayCalls
                 && e is { Code: QuicksilverErrorCode.Unavailable, Outcome: WriteOutcome.NotCommitted })
             {
                 next = policy.OnNotAdmitted(e, deadline);

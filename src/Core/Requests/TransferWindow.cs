@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// How many requests of a long transfer are in flight: as many as fill the link, and no more, because other calls wait behind them.

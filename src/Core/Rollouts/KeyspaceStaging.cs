@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>What a client knows about the staging of a keyspace without a request. Its tables share it. Safe for concurrent use.</summary>
 internal sealed class KeyspaceStaging

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Remembers a value for each of the positions that were added last. Safe for concurrent use.</summary>
 internal sealed class RecentPositions<T>

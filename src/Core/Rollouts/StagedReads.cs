@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The reads of a <see cref="StagedWrite"/>. They need only the right to read the table's keys. For one check at a time.</summary>
 /// <param name="client">Has a session of its own, so that no read needs more than the table has.</param>
@@ -132,7 +132,7 @@ internal sealed class StagedReads(
         {
             var key = Key.From(ReadBlocks.ReadKey(ref reader));
             var state = ReadBlocks.ReadChange(ref reader, out var row);
-            var hash = RolloutClient.HashOf(state == RowState.Found ? next.ToEntry(key, row, at) : null);
+            var hash = RolloutReader.HashOf(state == RowState.Found ? next.ToEntry(key, row, at) : null);
             keys.Add(new(key, hash, IsPrefix: state == RowState.PrefixDeleted));
         }
 
@@ -145,8 +145,8 @@ internal sealed class StagedReads(
         // The upstream may be in another ring, so the copy needs its own name.
         var ring = await FindRingAsync().ConfigureAwait(false);
         var copy = ring <= RolloutNames.MaxRings ? RolloutNames.Ring(Staged, ring) : RolloutNames.Stable(Staged);
-        var keys = await new RolloutClient(source) { Prefix = below }.CompareAsync(copy, Next, stop).Where(one => isWanted(one.After))
-            .Select(one => new StagedKey(one.Key, RolloutClient.HashOf(one.After))).ToListAsync(stop).ConfigureAwait(false);
+        var keys = await new RolloutReader(source) { Prefix = below }.CompareAsync(copy, Next, stop).Where(one => isWanted(one.After))
+            .Select(one => new StagedKey(one.Key, RolloutReader.HashOf(one.After))).ToListAsync(stop).ConfigureAwait(false);
         client.Session = source.Session!.Value.Position.Covers(Position) ? source.Session : client.Session;
         return keys;
     }
@@ -210,7 +210,7 @@ internal sealed class StagedReads(
             var entries = await copy.GetManyAsync([.. part.Select(one => one.Key)], s_read, stop).ConfigureAwait(false);
             for (var i = 0; i < part.Length; i++)
             {
-                if (RolloutClient.HashOf(entries[i]) != part[i].Hash)
+                if (RolloutReader.HashOf(entries[i]) != part[i].Hash)
                 {
                     yield return part[i].Key;
                 }

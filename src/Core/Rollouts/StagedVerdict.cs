@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Whether the copy that a table follows has a staged write.</summary>
 internal enum Arrival

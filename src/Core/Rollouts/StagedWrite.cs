@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds out whether a revision is a write to the writers' keyspace, and whether a table's copy has it. The content of the keys decides

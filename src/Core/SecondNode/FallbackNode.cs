@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A node of another region, as the second node of tables. It answers only watches. Safe for concurrent use.

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Sends a read that is late to the second node too. Safe for concurrent use.</summary>
 internal sealed class HedgedReads(LinkPair links, TimeProvider time)

@@ -1,9 +1,9 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or a silent one.

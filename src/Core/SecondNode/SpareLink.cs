@@ -1,8 +1,7 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Core.Protocol;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Keeps a session with a ready node that is in the region of the first link's node, and is not that node; or with a node of

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Sends the requests of one watch to both nodes of a client, so that a change arrives while one node answers but lags.

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Turns an appsettings.json into keys from which the configuration provider makes the same settings. Sections are joined with <c>/</c>. An array is one

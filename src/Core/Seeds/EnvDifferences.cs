@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Where the common readers of .env files differ from <see cref="EnvFile"/>. There is no standard, and they differ from each other too.

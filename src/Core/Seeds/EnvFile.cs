@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Reads a .env file: <c>NAME=VALUE</c>, with comments, <c>export</c> and quotes. Variables in values are not expanded.</summary>
 internal static class EnvFile

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Turns the variables of a .env file into keys. The provider reads a key that ends in <c>.json</c> as a document, and rejects all settings

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Turns the flags of a JSON file into one key each, in the FeatureFlag v2 schema. It finds them as Microsoft.FeatureManagement does, in

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A file that is one JSON object, with the line of each value.</summary>
 internal sealed class JsonFile : IDisposable

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>A key that a file of settings gives.</summary>
 /// <param name="Line">Where it starts in the file, from 1.</param>

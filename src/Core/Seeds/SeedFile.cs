@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The file with the first keys of a keyspace, in a test or under Aspire.</summary>
 internal static class SeedFile

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Stops one watch of a table before it fills the heap (docs/internals/design/client.md). It measures the heap only

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The managed heap of the process.</summary>
 internal interface IHeap

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>What metrics and health checks show of a table. The numbers are 0 before its first load.</summary>
 internal interface ITableStatus

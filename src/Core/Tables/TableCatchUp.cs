@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Lets the test of an application wait until a table has what its node has. It does not wait for a rollout, even if the node's latest

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Client;
 
 /// <summary>What has happened to a table since the last successful call of a listener.</summary>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Primitives;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The token for the next change of a table. Each callback runs where it was registered, as a listener does.</summary>
 /// <param name="onFailed">Gets the exception of a callback.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds the keys in which two snapshots of a <see cref="TableMap"/> differ. It skips the groups, segments and slots that

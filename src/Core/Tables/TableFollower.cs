@@ -1,8 +1,9 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The loop of a table: it loads the keys, follows their changes, and loads again whenever its watch ends.</summary>
 /// <param name="publish">Gets each state, one at a time.</param>

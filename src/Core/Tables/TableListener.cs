@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Client;
+
+namespace Quicksilver.Core;
 
 /// <summary>Decides what one listener gets next. Invariant: a changed key is in each call until one of them succeeds.</summary>
 /// <param name="first">The state at the subscription; null before the first load.</param>

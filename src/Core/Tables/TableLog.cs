@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 internal static partial class TableLog
 {

@@ -2,8 +2,9 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A row of a table, or a free place if it has no key.</summary>
 /// <param name="Key">Each put has a string of its own, so the same instance means that the row has not changed.</param>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Changes the <see cref="TableMap"/> of a table. Invariant: a segment that a snapshot has is never changed; the first change after

@@ -2,8 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Parses and checks the values of a table. No reason quotes a value, so the message of an exception is never used.</summary>
 internal sealed class TableParser<T>(TableOptions<T> options)

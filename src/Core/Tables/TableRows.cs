@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Unicode;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Builds the states of a table from the changes of one watch. It waits for nothing. For one thread at a time.</summary>
 /// <param name="served">The state of an earlier watch, from which invalid keys keep their values during the load; null for none.</param>

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The registration of a listener or a callback of a table.</summary>
 internal sealed class TableSubscription : IDisposable

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Durations as people write them in settings and on the command line: numbers with their units, such as <c>30s</c>, <c>7d</c> or <c>1h30m</c>.</summary>
 internal static class Durations

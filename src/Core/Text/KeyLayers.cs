@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Prefixes as layers of settings or flags: a key belongs to its longest prefix, and later layers win.</summary>
 internal static class KeyLayers

@@ -1,4 +1,6 @@
-namespace Quicksilver.Client;
+using Quicksilver.Client;
+
+namespace Quicksilver.Core;
 
 /// <summary>Shows a list in a log line. A record would print only the name of its type.</summary>
 internal static class ListText

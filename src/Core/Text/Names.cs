@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The one rule for names that people choose: nodes, regions, keyspaces. <c>[a-z0-9][a-z0-9._-]{0,62}</c></summary>
 internal static class Names

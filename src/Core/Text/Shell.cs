@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Writes the names in a command that a message advises, so that a pasted command acts on exactly those names.</summary>
 internal static class Shell

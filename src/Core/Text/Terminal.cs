@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Escapes the control characters of stored text, which could otherwise erase or forge what a terminal or a log shows.</summary>
 internal static class Terminal

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Reads the files that people write: in UTF-8, or in the encoding that a byte-order mark names, with any line ends.

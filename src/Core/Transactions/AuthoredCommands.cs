@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Commands with the <see cref="Author"/> or the <see cref="CredentialId"/> of each. It passes for a plain list on the way to

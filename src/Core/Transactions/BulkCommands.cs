@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Tells bulk work, such as the batches of an import or of a rollout, from the small writes that must not wait behind it. It goes by size

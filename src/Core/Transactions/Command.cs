@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Kind of a command. Stored in Raft entries: explicit numbers, append-only.</summary>
-public enum CommandKind : byte
+internal enum CommandKind : byte
 {
     Unspecified = 0,
     Transaction = 1,
@@ -29,7 +30,7 @@ public enum CommandKind : byte
 
 /// <summary>Switches of a transaction. Stored in Raft entries.</summary>
 [Flags]
-public enum CommandOptions : byte
+internal enum CommandOptions : byte
 {
     None = 0,
 
@@ -63,7 +64,7 @@ public enum CommandOptions : byte
 /// Writes commands in the binary form in which they travel from the client through grains and Raft to apply, unchanged:
 /// format version, kind, operation id, body (docs/internals/log-format.md, "Commands"). A retry must send the same bytes.
 /// </summary>
-public static class CommandWriter
+internal static class CommandWriter
 {
     public const byte FormatVersion = 1;
 

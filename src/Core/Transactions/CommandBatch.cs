@@ -1,9 +1,11 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Several encoded commands in one block, as one grain call carries them: a count, then each command with its length in front.
 /// </summary>
-public static class CommandBatch
+internal static class CommandBatch
 {
     /// <summary>Packs commands. The caller keeps the number and size within <see cref="Limits"/>.</summary>
     public static Payload Pack(IReadOnlyList<ReadOnlyMemory<byte>> commands)

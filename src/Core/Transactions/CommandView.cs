@@ -1,12 +1,13 @@
 using System.Text;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A command read where it lies. <see cref="Parse"/> checks the header and the outer shape; conditions and mutations are read
 /// one by one through the readers it gives out, each checked as it is read. <see cref="Validate"/> walks everything once.
 /// </summary>
-public readonly ref struct CommandView
+internal readonly ref struct CommandView
 {
     /// <summary>Longest name of a principal in a record, bytes.</summary>
     internal const int MaxPrincipalBytes = 256;
@@ -545,7 +546,7 @@ public readonly ref struct CommandView
 }
 
 /// <summary>One condition as it lies in its source bytes.</summary>
-public readonly ref struct ConditionView
+internal readonly ref struct ConditionView
 {
     private ConditionView(ConditionKind kind, ReadOnlySpan<byte> key, Revision revision)
     {

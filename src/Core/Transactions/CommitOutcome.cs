@@ -1,7 +1,9 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What became of one command. On the wire: explicit numbers, append-only.</summary>
-public enum CommitKind : byte
+internal enum CommitKind : byte
 {
     Unspecified = 0,
 
@@ -59,7 +61,7 @@ public enum CommitKind : byte
 
 /// <summary>Outcome of one command. A closed set: branch on <see cref="Kind"/> without a default.</summary>
 [GenerateSerializer, Immutable, Alias("qs.CommitOutcome")]
-public readonly record struct CommitOutcome
+internal readonly record struct CommitOutcome
 {
     /// <summary>Marks what a guard denies. Clients that do not know it take it for a missing right, which it is not, and say that nothing was changed, which is so.</summary>
     private const int GuardIndex = 1;

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What the hub tells a writer about deletions in its keyspace.</summary>
 /// <param name="MayOverride">True if the writer has the right to override the guard.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>What the guard on deletes of a keyspace permits. The hub applies it to a transaction, and a client to a whole import.</summary>
 /// <param name="Keys">The most keys that may be deleted at once; null for any number.</param>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 

@@ -1,11 +1,13 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Binary form of one mutation, the same in commands and in change-log records, so that apply copies it: kind, key, and for a
 /// put metadata and value, then the time to live where it has one; for a put of a large value metadata, time to live and reference; for a prefix delete
 /// the prefix in place of the key; for a dropped keyspace its id.
 /// </summary>
-public static class MutationFormat
+internal static class MutationFormat
 {
     public static void Write(ByteWriter writer, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value)
     {
@@ -113,7 +115,7 @@ public static class MutationFormat
 }
 
 /// <summary>One mutation as it lies in its source bytes.</summary>
-public readonly ref struct MutationView(
+internal readonly ref struct MutationView(
     MutationKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> metadata = default, ReadOnlySpan<byte> value = default,
     TimeSpan timeToLive = default, KeyspaceId droppedKeyspace = default)
 {

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What must hold for the prefix deletes of one transaction; the same for who writes it and for who lets it in.</summary>
 internal struct PrefixRules

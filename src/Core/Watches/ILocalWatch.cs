@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A node in this process, at which a watch can stay registered between its answers.</summary>
 internal interface ILocalWatches

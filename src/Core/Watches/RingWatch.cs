@@ -1,8 +1,9 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The watch of a name: a <see cref="KeyspaceWatch"/> of each copy that the name stands for, and between two of them one event with their

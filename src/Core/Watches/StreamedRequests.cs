@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Answers the waiting requests of one watch from a <see cref="WatchStream"/> at each of its nodes, so that a change
@@ -25,7 +24,7 @@ internal sealed class StreamedRequests(TimeProvider time) : IDisposable
     /// <param name="cancellation">Ends a request without a stream. The disposal ends the streams.</param>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer> AskAsync(
-        GrpcCalls node, KeyspaceId keyspace, Contracts.WatchRequest request, CancellationToken cancellation)
+        GrpcCalls node, KeyspaceId keyspace, Core.WatchRequest request, CancellationToken cancellation)
     {
         var cursor = request.After!.Value;
         var stream = Take(node, cursor, out var isNew);

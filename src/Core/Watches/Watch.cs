@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Serialization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The last event of a <see cref="KeyspaceWatch"/> whose name stands for another copy. Consumers never get it.</summary>
 /// <param name="To">That copy, at a position at which it is served and therefore complete.</param>

@@ -1,11 +1,11 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// One request of a watch that its node answers in parts, each as soon as there is a change. It lasts no longer than a
@@ -30,7 +30,7 @@ internal sealed class WatchStream(GrpcCalls node, LogPosition start, TimeProvide
     public bool IsOver { get; private set; }
 
     /// <summary>Sends the request. False if it cannot go as a frame.</summary>
-    public bool TryStart(KeyspaceId keyspace, Contracts.WatchRequest request)
+    public bool TryStart(KeyspaceId keyspace, Core.WatchRequest request)
     {
         _last = node.TryStream(keyspace, request, this, _cancelled.Token);
         _last?.ObserveException();

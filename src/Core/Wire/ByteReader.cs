@@ -1,13 +1,13 @@
 using System.Buffers.Binary;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Reads our binary formats from a span: fixed-width integers big-endian, variable integers as unsigned LEB128, byte strings
 /// with a variable-length prefix. Every length is checked against what is left and against the caller's limit before use, so
 /// hostile bytes cost no allocation. All failures are <see cref="MalformedDataException"/>.
 /// </summary>
-public ref struct ByteReader(ReadOnlySpan<byte> source)
+internal ref struct ByteReader(ReadOnlySpan<byte> source)
 {
     private readonly ReadOnlySpan<byte> _source = source;
 

@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Buffers.Binary;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A growing buffer for our binary formats, the mirror of <see cref="ByteReader"/>. It is made to be reused: <see cref="Clear"/>
 /// keeps the memory. Spans handed out are valid until the next write. Not safe for concurrent use.
 /// </summary>
-public sealed class ByteWriter(int initialCapacity = 256) : IBufferWriter<byte>
+internal sealed class ByteWriter(int initialCapacity = 256) : IBufferWriter<byte>
 {
     private byte[] _buffer = new byte[Math.Max(16, initialCapacity)];
 

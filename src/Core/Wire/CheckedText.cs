@@ -1,7 +1,8 @@
 using System.Buffers.Text;
 using System.IO.Hashing;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A few bytes as a text that people and programs carry from here to there: version, content, checksum (XXH32), in the alphabet of URLs. One

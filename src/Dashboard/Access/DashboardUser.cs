@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

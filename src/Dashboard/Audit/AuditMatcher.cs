@@ -1,7 +1,8 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Dashboard;
 

@@ -2,7 +2,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
@@ -89,7 +90,9 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     public async Task<NewestAccess?> ReadNewestAccessAsync()
     {
         var session = await Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
-        return await NewestAccess.ReadAsync(session, _time).ConfigureAwait(false);
+
+        // A node tells these rows only at its gateway.
+        return session.Node is GrainCalls ? await NewestAccess.ReadAsync(session, _time).ConfigureAwait(false) : null;
     }
 
     /// <inheritdoc/>

@@ -1,6 +1,5 @@
 using System.Globalization;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Dashboard;
 

@@ -2,6 +2,8 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
@@ -108,7 +110,7 @@ internal sealed class ExampleRoutes(
         }
     }
 
-    private FlagView FlagOf(Entry entry) => FlagView.Of(Quicksilver.Flags.Flag.Read(Followed, entry.Text), entry.Text, time.GetUtcNow(), TimeZoneInfo.Utc);
+    private FlagView FlagOf(Entry entry) => FlagView.Of(Quicksilver.FeatureManagement.Flag.Read(Followed, entry.Text), entry.Text, time.GetUtcNow(), TimeZoneInfo.Utc);
 
     private void ThrowUnlessDevelopment()
     {

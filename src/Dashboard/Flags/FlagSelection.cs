@@ -1,7 +1,7 @@
 using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

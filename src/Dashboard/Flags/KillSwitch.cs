@@ -1,8 +1,9 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Flags;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

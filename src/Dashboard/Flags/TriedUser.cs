@@ -1,6 +1,6 @@
 using System.Text;
 using Quicksilver.Api;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Dashboard;
 

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

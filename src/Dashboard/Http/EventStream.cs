@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
-using Quicksilver.Policies;
+using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 

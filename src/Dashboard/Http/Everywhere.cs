@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Dashboard;
 

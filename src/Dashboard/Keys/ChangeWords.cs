@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Flags;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,9 +1,8 @@
 using Quicksilver.Api;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Flags;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

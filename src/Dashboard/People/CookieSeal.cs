@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Dashboard;
 

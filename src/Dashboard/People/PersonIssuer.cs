@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

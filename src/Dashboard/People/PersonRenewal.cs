@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

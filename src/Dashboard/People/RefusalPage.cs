@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Quicksilver.Policies;
+using Quicksilver.Model;
 using static System.Net.WebUtility;
 
 namespace Quicksilver.Dashboard;

@@ -1,8 +1,9 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

@@ -1,7 +1,8 @@
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

@@ -1,7 +1,9 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;

@@ -1,5 +1,6 @@
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Dashboard;
 

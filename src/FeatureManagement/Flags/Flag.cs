@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.FeatureManagement;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// One version of a flag, read and checked. The package, the nodes, <c>qs</c> and the dashboard all use this type, so they agree.

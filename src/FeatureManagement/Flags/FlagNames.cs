@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Names of flags ignore case, as in Microsoft.FeatureManagement. Among keys that differ only in case, the exact one wins.

@@ -1,5 +1,6 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Grains;

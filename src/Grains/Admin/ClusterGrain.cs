@@ -1,11 +1,13 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Speaks for the cluster as a whole. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.cluster")]
-public sealed class ClusterGrain(NodeContext node, INodeMonitor monitor, NodeSurvey survey) : Grain, IClusterGrain
+internal sealed class ClusterGrain(NodeContext node, INodeMonitor monitor, NodeSurvey survey) : Grain, IClusterGrain
 {
     /// <inheritdoc/>
     public ValueTask<AnswerContext> Ping() => new(node.Answer(node.Store.Progress));

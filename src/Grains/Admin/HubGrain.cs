@@ -1,13 +1,15 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Finds the leader and asks it. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.hub")]
-public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices hub, INodeServiceClient services) : Grain, IHubGrain
+internal sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices hub, INodeServiceClient services) : Grain, IHubGrain
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 

@@ -1,4 +1,4 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Grains;
 

@@ -1,4 +1,6 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Sequencing;
@@ -6,7 +8,7 @@ using Quicksilver.Sequencing;
 namespace Quicksilver.Grains;
 
 /// <summary>Answers questions about the members for the leader, and hands changes to its engine, which judges them.</summary>
-public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirectory nodes, INodeServiceClient services, TimeProvider time) : IDisposable
+internal sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirectory nodes, INodeServiceClient services, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(1);

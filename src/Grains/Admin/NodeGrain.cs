@@ -1,13 +1,16 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Status and comparison of the node it lives on.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.node")]
-public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecorder recorder, PinnedViews pins, TimeProvider time)
+internal sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecorder recorder, PinnedViews pins, TimeProvider time)
     : Grain, INodeGrain, IIncomingGrainCallFilter
 {
     private static readonly TimeSpan CatchUp = TimeSpan.FromSeconds(10);

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Grains;
 
 /// <summary>Finds the nodes of this hub or region by name: this node, and its peers.</summary>
-public sealed class NodeDirectory
+internal sealed class NodeDirectory
 {
     private readonly NodeId _own;
     private readonly IClusterMembershipService _membership;
@@ -40,14 +40,14 @@ public sealed class NodeDirectory
 /// <see cref="NodeForwarding"/> passes the calls for another node on.
 /// </summary>
 [GenerateSerializer, Alias("qs.NodePlacement")]
-public sealed class NodePlacement : PlacementStrategy;
+internal sealed class NodePlacement : PlacementStrategy;
 
 /// <summary>See <see cref="NodePlacement"/>.</summary>
 [AttributeUsage(AttributeTargets.Class)]
-public sealed class PlaceOnNodeAttribute() : PlacementAttribute(new NodePlacement());
+internal sealed class PlaceOnNodeAttribute() : PlacementAttribute(new NodePlacement());
 
 /// <summary>Carries out <see cref="NodePlacement"/>.</summary>
-public sealed class NodePlacementDirector(NodeDirectory nodes) : IPlacementDirector
+internal sealed class NodePlacementDirector(NodeDirectory nodes) : IPlacementDirector
 {
     public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {

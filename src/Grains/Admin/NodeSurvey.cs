@@ -1,11 +1,13 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Asks all nodes of this hub or region how they are.</summary>
-public sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
+internal sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
 {
     /// <summary>One silent node must not hold up the answer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);

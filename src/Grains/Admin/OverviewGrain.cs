@@ -2,8 +2,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Placement;
 using Orleans.Runtime;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -14,7 +16,7 @@ namespace Quicksilver.Grains;
 /// because it asks all below to report.
 /// </summary>
 [PreferLocalPlacement, Reentrant, GrainType(IOverviewGrain.Type)]
-public sealed class OverviewGrain(
+internal sealed class OverviewGrain(
     NodeContext node, INodeMonitor monitor, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
     : Grain, IOverviewGrain, IDisposable
 {

@@ -1,5 +1,5 @@
 using Orleans.Runtime;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -8,7 +8,7 @@ namespace Quicksilver.Grains;
 /// Sees to it that the overview grain of this node is active: nobody above asks for it, it reports by itself. Owns one loop, from the
 /// start of the silo to its stop.
 /// </summary>
-public sealed class OverviewKeeper(IGrainFactory grains, TimeProvider time) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class OverviewKeeper(IGrainFactory grains, TimeProvider time) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Orleans ends an activation that nobody has called for a quarter of an hour.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);

@@ -1,12 +1,13 @@
 using System.Security.Cryptography;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Views that comparisons hold for a while. Bounded in number and time, whether anybody asks again or not: a View holds back compaction.</summary>
-public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposable
+internal sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposable
 {
     private const int MaxPins = 4;
 

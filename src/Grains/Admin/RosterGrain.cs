@@ -1,6 +1,8 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 

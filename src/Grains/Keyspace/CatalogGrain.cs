@@ -1,12 +1,14 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Names and settings of keyspaces. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.catalog")]
-public sealed class CatalogGrain(NodeCalls calls) : Grain, ICatalogGrain
+internal sealed class CatalogGrain(NodeCalls calls) : Grain, ICatalogGrain
 {
     /// <inheritdoc/>
     public ValueTask<ResolveAnswer> Resolve(KeyspaceName name, ReadRequirement requirement, CancellationToken cancellation) =>

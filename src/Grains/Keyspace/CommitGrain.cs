@@ -1,11 +1,13 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
-/// <summary>The hub's door for the merged commands of regions. Holds no state.</summary>
+/// <summary>Takes the merged commands of the nodes below this one. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.commit")]
-public sealed class CommitGrain(CommitHandler commits) : Grain, ICommitGrain
+internal sealed class CommitGrain(CommitHandler commits) : Grain, ICommitGrain
 {
     /// <inheritdoc/>
     public ValueTask<CommitManyAnswer> CommitMany(CommitManyRequest request, CancellationToken cancellation) =>

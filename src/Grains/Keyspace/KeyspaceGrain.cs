@@ -1,12 +1,14 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Answers what spans the shards of one keyspace. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.keyspace")]
-public sealed class KeyspaceGrain(NodeContext node, NodeCalls calls) : Grain, IKeyspaceGrain
+internal sealed class KeyspaceGrain(NodeContext node, NodeCalls calls) : Grain, IKeyspaceGrain
 {
     private const string NoKeyspace = "The grain key is no keyspace.";
 

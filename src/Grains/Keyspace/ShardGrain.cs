@@ -1,12 +1,13 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Routes reads and writes of one shard on the silo that the caller is connected to. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType("qs.shard")]
-public sealed class ShardGrain(NodeContext node, NodeCalls calls) : Grain, IShardGrain
+internal sealed class ShardGrain(NodeContext node, NodeCalls calls) : Grain, IShardGrain
 {
     /// <inheritdoc/>
     public ValueTask<GetManyAnswer> GetMany(GetManyRequest request, CancellationToken cancellation) =>

@@ -1,5 +1,7 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Orleans.Runtime;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Grains;
 

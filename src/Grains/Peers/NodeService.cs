@@ -3,8 +3,11 @@ using Orleans.Concurrency;
 using Orleans.Runtime;
 using Orleans.Runtime.Services;
 using Orleans.Services;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Grains;
@@ -14,7 +17,7 @@ namespace Quicksilver.Grains;
 /// all a follower to the leader. Peers call it through the gateway once <see cref="PeerGate"/> has admitted them.
 /// </summary>
 [Alias("qs.INodeService")]
-public interface INodeService : IGrainService
+internal interface INodeService : IGrainService
 {
     /// <summary>Hands validated commands to this node's sequencer; a call that was handed over before, or is late, is answered Unknown.</summary>
     [Alias("Sequence"), ResponseTimeout("00:00:08")]
@@ -72,7 +75,7 @@ public interface INodeService : IGrainService
 }
 
 /// <summary>What only hub nodes have: the way into the order, and who votes on it.</summary>
-public sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membership)
+internal sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membership)
 {
     /// <summary>Term of a Raft entry; null where the member does not know it any more, or this is no member.</summary>
     public Func<LogIndex, Term?> TermOf { get; init; } = static _ => null;
@@ -86,7 +89,7 @@ public sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membersh
 
 /// <inheritdoc/>
 [Reentrant]
-public sealed class NodeService(
+internal sealed class NodeService(
     GrainId id, Silo silo, ILoggerFactory loggers, NodeContext node, HubServices hub, INodeMonitor monitor, IReports reports, MemberChanges changes)
     : GrainService(id, silo, loggers), INodeService
 {
@@ -157,13 +160,13 @@ public sealed class NodeService(
 }
 
 /// <summary>Reaches the node service of a silo.</summary>
-public interface INodeServiceClient : IGrainServiceClient<INodeService>
+internal interface INodeServiceClient : IGrainServiceClient<INodeService>
 {
     INodeService On(SiloAddress silo);
 }
 
 /// <inheritdoc/>
-public sealed class NodeServiceClient(IServiceProvider services) : GrainServiceClient<INodeService>(services), INodeServiceClient
+internal sealed class NodeServiceClient(IServiceProvider services) : GrainServiceClient<INodeService>(services), INodeServiceClient
 {
     /// <inheritdoc/>
     public INodeService On(SiloAddress silo) => GetGrainService(silo);

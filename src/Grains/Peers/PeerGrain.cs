@@ -1,6 +1,6 @@
 using Orleans.Concurrency;
 using Orleans.Runtime;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Grains;
 

@@ -1,6 +1,7 @@
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 
 namespace Quicksilver.Grains;

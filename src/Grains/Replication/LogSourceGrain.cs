@@ -1,15 +1,17 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 
 namespace Quicksilver.Grains;
 
 /// <summary>The change log of this node for its children.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.logsource")]
-public sealed class LogSourceGrain(NodeContext node, LogSource source)
+internal sealed class LogSourceGrain(NodeContext node, LogSource source)
     : Grain, ILogSourceGrain, IIncomingGrainCallFilter
 {
     /// <inheritdoc/>

@@ -1,7 +1,7 @@
 using Orleans.Concurrency;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
+using Quicksilver.Cluster;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 

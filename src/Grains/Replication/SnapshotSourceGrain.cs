@@ -1,14 +1,15 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 
 namespace Quicksilver.Grains;
 
 /// <summary>Snapshots of this node for those who must begin with one.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.snapshotsource")]
-public sealed class SnapshotSourceGrain(SnapshotSource source) : Grain, ISnapshotSourceGrain, IIncomingGrainCallFilter
+internal sealed class SnapshotSourceGrain(SnapshotSource source) : Grain, ISnapshotSourceGrain, IIncomingGrainCallFilter
 {
     /// <inheritdoc/>
     public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => source.OpenAsync(request, CancellationToken.None);

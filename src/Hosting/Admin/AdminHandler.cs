@@ -1,9 +1,10 @@
 using Quicksilver.Api;
 using Quicksilver.Api.AdminProtocol;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -1,6 +1,5 @@
 using System.Linq.Expressions;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;

@@ -1,6 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using static Quicksilver.Hosting.AdminArguments;
 using static Quicksilver.Hosting.RelayRow;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;

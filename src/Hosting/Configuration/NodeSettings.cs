@@ -1,7 +1,8 @@
 using System.Net;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 
@@ -11,11 +12,11 @@ namespace Quicksilver.Hosting;
 /// <param name="Gateway">Where clients and links of other regions connect. Default 30000.</param>
 /// <param name="Silo">Orleans binds it, and nothing connects to it. Default 11111.</param>
 /// <param name="Http">Health and metrics. Default 8080.</param>
-public sealed record NodePorts(
+internal sealed record NodePorts(
     int Gateway = KnownSettings.DefaultGatewayPort, int Silo = KnownSettings.DefaultSiloPort, int Http = KnownSettings.DefaultHttpPort);
 
 /// <summary>Everything that configures one node, read once at start and checked.</summary>
-public sealed record NodeSettings
+internal sealed record NodeSettings
 {
     public required NodeRole Role { get; init; }
 
@@ -226,8 +227,8 @@ public sealed record NodeSettings
     /// <summary>Reads the certificate if the name has several addresses, so that a new interface does not move the node.</summary>
     internal NodeSettings AtCertifiedAddress() =>
         Name is { Addresses.Count: > 1 } && Certificate is not null
-        && RenewedFiles.FindCertificates(Certificate.Certificate) is [var own, ..]
-            ? this with { Address = Name.Choose(CertificateSigning.HostsOf(own)) }
+        && PeerCertificate.FindAll(Certificate.Certificate) is [var own, ..]
+            ? this with { Address = Name.Choose(CertificateFields.HostsOf(own)) }
             : this;
 
     /// <summary>What of this the parts below the silo go by.</summary>

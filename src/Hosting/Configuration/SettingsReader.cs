@@ -1,16 +1,16 @@
 using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Configuration;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>What the process is to run.</summary>
 /// <param name="Nodes">One node, or all nodes of a development cluster.</param>
-public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSettings> Nodes)
+internal sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSettings> Nodes)
 {
     /// <summary>Port of the dashboard of a development cluster; 0 for none.</summary>
     public int DashboardPort { get; init; }
@@ -23,7 +23,7 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
 /// Reads the section <c>Quicksilver</c> (JSON, environment, command line). Every key must be known and every value valid, or
 /// nothing starts: a setting that is silently ignored is found out at night.
 /// </summary>
-public static class SettingsReader
+internal static class SettingsReader
 {
     public const string SectionName = Setting.Section;
 

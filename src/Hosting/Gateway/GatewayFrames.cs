@@ -8,6 +8,8 @@ using Orleans.Serialization.Codecs;
 using Orleans.Serialization.Session;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Reader = Orleans.Serialization.Buffers.Reader;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

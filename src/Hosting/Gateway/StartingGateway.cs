@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;

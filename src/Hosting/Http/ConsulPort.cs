@@ -5,8 +5,9 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Api;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -1,9 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
-using Quicksilver.Grains;
 using Quicksilver.Model;
-using Quicksilver.Policies;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using Quicksilver.Api;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -1,5 +1,5 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

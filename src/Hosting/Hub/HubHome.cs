@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 

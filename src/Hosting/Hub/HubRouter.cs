@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;

@@ -1,4 +1,3 @@
-using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;

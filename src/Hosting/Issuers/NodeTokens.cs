@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Grains;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quicksilver.Api;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 

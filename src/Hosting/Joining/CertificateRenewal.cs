@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -27,7 +28,7 @@ internal sealed partial class CertificateRenewal(
     {
         var (transport, files) = (settings.Transport!, settings.Certificate!);
         var own = transport.Current.Own;
-        if (!CertificateSigning.RenewsItself(own) || !isDue(own))
+        if (!CertificateFields.RenewsItself(own) || !isDue(own))
         {
             return;
         }
@@ -43,7 +44,7 @@ internal sealed partial class CertificateRenewal(
         // A command may have written a certificate with other hosts or another key in the meantime.
         transport.Look();
         if (transport.Current.Own.Thumbprint != own.Thumbprint
-            || (RenewedFiles.FindCertificates(files.Certificate) is [var written, ..] && KeyId.Of(written) != KeyId.Of(own)))
+            || (PeerCertificate.FindAll(files.Certificate) is [var written, ..] && KeyId.Of(written) != KeyId.Of(own)))
         {
             return;
         }

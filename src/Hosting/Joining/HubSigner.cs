@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 
@@ -68,7 +68,7 @@ internal sealed partial class HubSigner(NodeSettings settings, NodeContext node,
     {
         var life = name.IsOfHub ? settings.CertificateLife : LifeOf(name.Principal, settings.CertificateLife);
         return With(authority => authority.Sign(
-            name, key, hosts, time.GetUtcNow(), life, Own, CertificateSigning.RenewalMark, replaced: replaced));
+            name, key, hosts, time.GetUtcNow(), life, Own, CertificateFields.RenewalMark, replaced: replaced));
     }
 
     /// <summary>Returns a certificate with the same name, region, hosts and key.</summary>
@@ -77,7 +77,7 @@ internal sealed partial class HubSigner(NodeSettings settings, NodeContext node,
     {
         using var key = certificate.GetECDsaPublicKey()!;
         return SignRenewing(
-            PeerName.Of(certificate)!, key, CertificateSigning.HostsOf(certificate), keepsStart ? CertificateTerm.Of(certificate) : null);
+            PeerName.Of(certificate)!, key, CertificateFields.HostsOf(certificate), keepsStart ? CertificateTerm.Of(certificate) : null);
     }
 
     /// <inheritdoc cref="SigningAuthority.HasSigned"/>

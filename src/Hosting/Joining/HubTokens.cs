@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;

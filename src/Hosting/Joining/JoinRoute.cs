@@ -2,10 +2,9 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 
@@ -61,7 +60,7 @@ internal sealed partial class JoinRoute(NodeEngines engines, IApiNode api, HttpA
 
         var life = signer.LifeOf(principal, TimeSpan.FromDays(request.Days));
         var chosen = await ChooseKeyAsync(request, names, publicKey, life, context.RequestAborted).ConfigureAwait(false);
-        var mark = chosen == publicKey ? null : CertificateSigning.SourceMark + KeyId.Of(publicKey);
+        var mark = chosen == publicKey ? null : CertificateFields.SourceMark + KeyId.Of(publicKey);
         using var key = OwnKey.Import(chosen);
 
         // The caller may choose an earlier start, but never a later end.

@@ -3,9 +3,11 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
-using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;
@@ -295,7 +297,7 @@ internal sealed class MachineRegistry(
     /// <param name="http">The HTTP port of this member if the certificate is its own; null for a replica.</param>
     public async Task RecordAsync(X509Certificate2 certificate, string? http, CancellationToken cancellation)
     {
-        var (name, key, hosts) = (PeerName.Of(certificate)!, KeyId.Of(certificate), CertificateSigning.HostsOf(certificate));
+        var (name, key, hosts) = (PeerName.Of(certificate)!, KeyId.Of(certificate), CertificateFields.HostsOf(certificate));
         var self = http is null ? null : $"{History} {http} {string.Join(' ', hosts)}";
         if (Knows(certificate) && (self is null || self == _recordedSelf))
         {

@@ -2,9 +2,10 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 
@@ -130,7 +131,7 @@ internal sealed partial class MachineRoutes(
     public Task RenewAsync(HttpContext context) => http.AnswerAsync(context, async () =>
     {
         joining.Signer.RequireHub();
-        if (context.Connection.ClientCertificate is not { } certificate || !CertificateSigning.RenewsItself(certificate)
+        if (context.Connection.ClientCertificate is not { } certificate || !CertificateFields.RenewsItself(certificate)
             || PeerName.Of(certificate) is not { IsNode: true, IsOfHub: false })
         {
             throw CertificateRights.Denied("The hub renews only the certificate of a replica that has joined with a token");

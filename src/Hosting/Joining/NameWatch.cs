@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

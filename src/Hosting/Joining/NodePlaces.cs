@@ -1,6 +1,5 @@
 using System.Net;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

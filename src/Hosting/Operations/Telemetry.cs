@@ -8,7 +8,7 @@ using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

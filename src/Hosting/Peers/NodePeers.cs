@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;

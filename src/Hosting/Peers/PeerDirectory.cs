@@ -1,4 +1,4 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Replication;

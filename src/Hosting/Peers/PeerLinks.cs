@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Storage;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Replica;

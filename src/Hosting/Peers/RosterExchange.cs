@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Storage;

@@ -1,7 +1,7 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
-using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

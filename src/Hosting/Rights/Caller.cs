@@ -1,6 +1,6 @@
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 

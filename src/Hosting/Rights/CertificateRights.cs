@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

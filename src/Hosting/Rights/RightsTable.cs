@@ -1,7 +1,9 @@
 using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using static Quicksilver.Hosting.ClusterRules;
 using static Quicksilver.Hosting.RightsRow;

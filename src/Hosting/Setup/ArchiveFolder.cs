@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -90,7 +91,7 @@ internal sealed class AuthoritySetup(SetupArguments arguments, MachineLayout lay
         var fits = present is not null
             ? present.ExportSubjectPublicKeyInfoPem() == saved.ExportSubjectPublicKeyInfoPem()
             : !File.Exists(layout.Files.Authorities)
-                || PeerCertificate.ReadAll(layout.Files.Authorities).Any(authority => CertificateSigning.IsOf(authority, saved));
+                || PeerCertificate.ReadAll(layout.Files.Authorities).Any(authority => CertificateFields.IsOf(authority, saved));
         if (!fits)
         {
             throw new SetupException(

@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

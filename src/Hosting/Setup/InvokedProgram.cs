@@ -1,4 +1,5 @@
 using System.Reflection;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;

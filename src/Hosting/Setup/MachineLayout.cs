@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -17,7 +18,7 @@ internal sealed class MachineLayout(string directory, bool isService)
 
     public CertificateFiles Files => CertificateFiles.Of(Path.Combine(Certificates, "node.pem"));
 
-    public string AuthorityKey => Path.Combine(Certificates, CertificateAuthority.KeyFile);
+    public string AuthorityKey => Path.Combine(Certificates, CertificateFiles.AuthorityKeyFile);
 
     public string MembersFile => Path.Combine(Certificates, "hub.json");
 

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -72,7 +73,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
             ServiceUser.Delete(files.Key);
         }
 
-        var old = RenewedFiles.FindCertificates(files.Certificate).FirstOrDefault();
+        var old = PeerCertificate.FindAll(files.Certificate).FirstOrDefault();
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
         var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
         var kept = IsUsable(files, authority) ? ServiceUser.ReadAllText(files.Certificate) : null;
@@ -88,7 +89,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
 
         // The certificate ends with the node's key. If several nodes share it, it stays with one of them until qs is switched.
         var machineKey = KeyId.Of(PeerCertificate.ReadAll(layout.Files.Certificate)[0]);
-        if (old is not null && CertificateSigning.FindSource(old) is var source && source != machineKey
+        if (old is not null && CertificateFields.FindSource(old) is var source && source != machineKey
             && (source is null || !isOfOtherNode || isSwitched))
         {
             kept = null;
@@ -103,7 +104,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
             context.Save(
                 key => kept ?? authority.Sign(
                     admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null,
-                    CertificateSigning.SourceMark + machineKey, replaced: replaced),
+                    CertificateFields.SourceMark + machineKey, replaced: replaced),
                 authorities, gateways);
             report.AddChange(What);
         }

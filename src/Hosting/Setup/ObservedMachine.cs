@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -28,7 +29,7 @@ internal sealed record ObservedMachine(
         using var key = File.Exists(layout.NewestKey) ? PeerCertificate.ReadPrivateKey(layout.NewestKey) : null;
         return new(
             name, chain, File.Exists(files.Authorities) ? PeerCertificate.ReadAll(files.Authorities) : [], layout.FindHub(),
-            key is not null && CertificateSigning.IsOf(own, key));
+            key is not null && CertificateFields.IsOf(own, key));
     }
 
     /// <summary>A sentence that says why the node cannot use its certificate; null if it can.</summary>

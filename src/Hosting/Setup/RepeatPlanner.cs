@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -19,7 +20,7 @@ internal sealed class RepeatPlanner(
         RequireSameNode(token);
         var node = new PlannedNode(arguments, layout, Region, Name);
         node.RequireChangedPortsFree();
-        var hosts = CertificateHosts.Compare(CertificateSigning.HostsOf(machine.Certificate), node);
+        var hosts = CertificateHosts.Compare(CertificateFields.HostsOf(machine.Certificate), node);
         var wanted = new WantedMachine(machine.Name, node) { NeedsRestart = hosts.HasMoved || !machine.HasKey };
         var problem = machine.FindCertificateProblem(time.GetUtcNow());
         if (node.IsHub)
@@ -125,7 +126,7 @@ internal sealed class RepeatPlanner(
 
             using var key = KeyFile.ReadOrMake(layout.NewestKey);
             var signed = authority.Sign(
-                machine.Name, key, hosts.All, now, node.CertificateLife, own: null, CertificateSigning.RenewalMark,
+                machine.Name, key, hosts.All, now, node.CertificateLife, own: null, CertificateFields.RenewalMark,
                 replaced: CertificateTerm.Of(machine.Certificate));
             return (wanted with { Certificate = signed }, null);
         }

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -33,7 +34,7 @@ internal sealed class SetupPlanner(SetupArguments arguments, MachineLayout layou
         return new(name, node)
         {
             Certificate = authority.Sign(
-                name, key, node.Hosts, time.GetUtcNow(), node.CertificateLife, own: null, CertificateSigning.RenewalMark),
+                name, key, node.Hosts, time.GetUtcNow(), node.CertificateLife, own: null, CertificateFields.RenewalMark),
             Hub = new([node.Member]),
             NextSteps = (MachineLayout.HasData(node.DataDirectory) ? "" : advice.AfterNewCluster) + advice.AfterFirstInit,
         };

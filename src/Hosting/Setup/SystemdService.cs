@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

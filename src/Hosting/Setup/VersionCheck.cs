@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting;
 

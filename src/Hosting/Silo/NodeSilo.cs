@@ -8,9 +8,10 @@ using Orleans.GrainDirectory;
 using Orleans.Runtime;
 using Orleans.Runtime.Hosting;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

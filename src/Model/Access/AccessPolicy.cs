@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// Who may do what: the rows of the keyspace <see cref="Keyspace"/>. A function of these rows alone, so that every node that has the same state judges

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Rows of <see cref="AccessRows.Keyspace"/> in key order, as nodes send and store them: each key, then its value.</summary>

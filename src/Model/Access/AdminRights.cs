@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>The one table from operation to right. Nodes enforce it for <c>qs</c> and the dashboard.</summary>
 internal static class AdminRights

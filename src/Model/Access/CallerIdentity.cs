@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>A caller that a node or a dashboard has authenticated, in the form in which requests name it.</summary>
@@ -16,6 +18,7 @@ internal sealed record CallerIdentity(
         var (principal, credential) = PrincipalSet.Of(members);
 
         // The node puts in the principal that permits an operation. The shortest one leaves the most of the user's name until then.
-        return new(principal, credential, Author.OfUser(members.MinBy(member => member.Principal.Length).Principal, user));
+        var shortest = members.MinBy(member => member.Principal.Length).Principal;
+        return new(principal, credential, Author.OfUser(shortest, RowWords.Escape(user)));
     }
 }

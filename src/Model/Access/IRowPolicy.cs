@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>
 /// What the rows of one system keyspace say together. A function of these rows alone, so that every node that has the same state judges alike. Immutable.

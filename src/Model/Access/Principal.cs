@@ -1,6 +1,6 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>What one principal may do, or several together.</summary>
 /// <param name="featureLevel">Decides which keyspaces of Quicksilver are changed only by a right that names them, and by none with <c>*</c>.</param>

@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>A keyspace as grants are compared with it. <see cref="RolloutPolicy.RightsOf"/> makes it.</summary>
 /// <param name="Name">For a copy, the name of its staged keyspace.</param>

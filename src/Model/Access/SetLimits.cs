@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>The limits of a caller with several principals. Invariant: it may send all that any one of them may send.</summary>
 internal static class SetLimits

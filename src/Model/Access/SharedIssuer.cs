@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>A trust rule that admits every customer of a <see cref="SharedIssuer"/>.</summary>
 internal sealed record OpenRule(string Principal, TrustRule Rule, SharedIssuer Issuer);

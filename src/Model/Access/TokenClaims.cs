@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>What a JSON Web Token says. Its signature is not checked here. No message has the token.</summary>
 internal sealed class TokenClaims

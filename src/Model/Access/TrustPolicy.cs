@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>A principal that a token stands for, and the <see cref="CredentialId"/> of the rule that says so.</summary>
 internal sealed record TrustMatch(string Principal, string Credential);
@@ -104,7 +105,7 @@ internal sealed record TrustPolicy(
         let issuer = Issuers.GetValueOrDefault(rule.Issuer)
         where issuer is not null && (region is null || issuer.IsFor(region))
         from audience in issuer.Audiences
-        select CredentialId.Of(issuer, audience, rule);
+        select CredentialOf(issuer, audience, rule);
 
     /// <summary>In the order of their names. The principals need not exist.</summary>
     /// <param name="name">Of the issuer whose signature the token has, and which has no <see cref="TokenClaims.ProblemWith"/>.</param>
@@ -115,6 +116,10 @@ internal sealed record TrustPolicy(
         return from principal in Rules
                let rule = principal.Value.Find(one => one.Issuer == name && token.FirstMissing(one) is null)
                where rule is not null
-               select new TrustMatch(principal.Key, CredentialId.Of(issuer, audience, rule));
+               select new TrustMatch(principal.Key, CredentialOf(issuer, audience, rule));
     }
+
+    /// <summary>The credential ID of the tokens of an outside issuer that are for one audience and match one rule.</summary>
+    private static string CredentialOf(Issuer issuer, string audience, TrustRule rule) =>
+        KeyId.Of($"trust {RowWords.Escape(issuer.Url)} {RowWords.Escape(audience)} {rule}");
 }

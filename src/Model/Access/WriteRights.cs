@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>Whether a principal may make a change. Apply decides by it, and whoever can tell before that apply would refuse.</summary>
 internal static class WriteRights

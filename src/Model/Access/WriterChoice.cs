@@ -1,8 +1,8 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 using Member = (string Principal, string Credential);
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Finds the members of a <see cref="PrincipalSet"/> that permit one command.</summary>
 /// <param name="skipsUnchanged">The setting of the keyspace.</param>

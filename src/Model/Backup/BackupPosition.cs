@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Where the log of a backup stands: enough to check the next record, and to go on with it.</summary>

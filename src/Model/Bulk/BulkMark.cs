@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>The value of <see cref="BulkKeys.Last"/>: the keys that the latest bulk transaction of a keyspace spans.</summary>

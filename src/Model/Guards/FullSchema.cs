@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// A JSON schema of the drafts 4 to 2020-12, from feature level 4 on. What it accepts, permits and counts as work is a format: a change needs a new level.

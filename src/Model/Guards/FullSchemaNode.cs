@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>A limit of numbers.</summary>
 /// <param name="Side">1 if numbers must be above it, -1 if below.</param>

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// Reads the schemas that the root leads to, once. It continues after a problem, so that one refusal names them all. A keyword of any draft is checked in

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Which writes are refused unless somebody insists: the rows of the keyspace <see cref="Keyspace"/>, one for each guarded keyspace, by its name.</summary>
 internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>

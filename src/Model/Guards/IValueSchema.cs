@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>A JSON schema as one feature level understands it. Immutable.</summary>
 internal interface IValueSchema

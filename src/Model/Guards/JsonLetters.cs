@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Walks the Unicode code points of a JSON text as it is written, in valid UTF-8 and with its escapes.</summary>
 internal ref struct JsonLetters(ReadOnlySpan<byte> text)

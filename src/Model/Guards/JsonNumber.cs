@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>A JSON number, exactly: a double would make 0.3 no multiple of 0.1, and two ids of 19 digits equal. Equal numbers have equal fields.</summary>
 /// <param name="Sign">-1, 0 or 1.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>What one step of a pattern does.</summary>
 internal enum PatternOp

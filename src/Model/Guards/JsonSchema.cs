@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// A JSON schema as feature level 3 understands it: a part of draft 2020-12. <see cref="SchemaReader"/> refuses other keywords. Never change what it

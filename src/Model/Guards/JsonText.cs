@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// Whether bytes are one JSON value (RFC 8259) in UTF-8, of whole letters, at most 64 levels deep. Members of different builds must agree on it:

@@ -4,7 +4,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>One value in a <see cref="JsonTree"/>. The name of a property is a string, and its value follows it.</summary>
 /// <param name="Start">Of a string or number: its offset in the text, without the quote.</param>

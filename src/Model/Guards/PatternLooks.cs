@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>A condition on a position in the text.</summary>
 /// <param name="Steps">What must end at the position; null for a word boundary.</param>

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Steps that may still be copied while the patterns of one schema are read: "(a{999}){0}" takes time and leaves no step.</summary>
 internal sealed class PatternBudget(int steps)

@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>The refusal of a principal that overrides a guard without the right to.</summary>
 internal static class RefusedOverride

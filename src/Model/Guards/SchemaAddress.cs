@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>The URIs of "$id" and "$ref", as text. <see cref="Uri"/> is not used: what it normalises depends on the runtime and the operating system.</summary>
 internal static class SchemaAddress

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// One check of a value against a <see cref="FullSchema"/>. Its methods return null if the value matches, else a path, a colon and what must be.

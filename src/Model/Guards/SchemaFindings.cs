@@ -1,4 +1,4 @@
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>What there is to say about a schema, each with its places, in the order in which it was found.</summary>
 internal sealed class SchemaFindings

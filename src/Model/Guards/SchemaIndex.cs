@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>The whole schema, or one in it with "$id": what a fragment in "$ref" is relative to.</summary>
 internal sealed class SchemaResource(SchemaPlace root, string address, SchemaDraft draft)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 [Flags]
 internal enum JsonTypes

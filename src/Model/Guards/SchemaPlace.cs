@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>The drafts of JSON Schema, as far as they give the same keyword another meaning.</summary>
 internal enum SchemaDraft

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Reads a schema, once. Throws <see cref="FormatException"/> where it is none, or has a keyword that is not known here.</summary>
 internal sealed class SchemaReader

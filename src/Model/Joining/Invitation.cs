@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>What the hub stores about a <see cref="JoinToken"/>.</summary>
@@ -6,7 +8,7 @@ namespace Quicksilver.Model;
 /// <param name="History">That of the hub when the token was made. A restore begins another one, and so voids the token.</param>
 internal sealed record Invitation(string Region, string Hash, DateTimeOffset Expires, string History)
 {
-    public const string HubRegion = "hub";
+    public const string HubRegion = PeerName.HubRegion;
 
     /// <summary>A row outlives its token by this time, so that a late user hears that the token has expired.</summary>
     public static readonly TimeSpan KeptFor = TimeSpan.FromDays(7);

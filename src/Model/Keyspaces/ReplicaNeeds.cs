@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>What a replica needs in order to serve the keyspaces that its settings name.</summary>

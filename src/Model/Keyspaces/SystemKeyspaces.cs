@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>The keyspaces in which the cluster stores its own data. Clients cannot delete them.</summary>
 internal static class SystemKeyspaces

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Files of an installed program, which every user can read whatever the umask is.</summary>

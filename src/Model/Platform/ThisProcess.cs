@@ -1,4 +1,5 @@
 using System.Text.Unicode;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 

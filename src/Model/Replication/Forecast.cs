@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 

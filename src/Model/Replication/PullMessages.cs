@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using Quicksilver.Core;
 namespace Quicksilver.Model;
 
 /// <summary>Who wants to pull, and from where on.</summary>
@@ -11,7 +12,7 @@ namespace Quicksilver.Model;
 /// <param name="Keyspaces">Patterns of the keyspaces that the child holds, see <see cref="Subscription"/>; null for all. The catalog comes along always.</param>
 /// <remarks>ID 8 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.OpenPullRequest")]
-public sealed record OpenPullRequest(
+internal sealed record OpenPullRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,
     [property: Id(2)] string Gateway,
@@ -41,7 +42,7 @@ public sealed record OpenPullRequest(
 }
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>
-public enum PageEncoding : byte
+internal enum PageEncoding : byte
 {
     None = 0,
 
@@ -50,7 +51,7 @@ public enum PageEncoding : byte
 }
 
 /// <summary>Answer to a request to pull. On the wire: explicit numbers, append-only.</summary>
-public enum OpenPullStatus : byte
+internal enum OpenPullStatus : byte
 {
     Unspecified = 0,
     Open = 1,
@@ -91,7 +92,7 @@ public enum OpenPullStatus : byte
 /// <param name="Path">The source, the node it pulls from, and so on up to the hub; ends earlier where a node pulls from nobody at the moment.</param>
 /// <param name="Chain">Chain hash of the source's log at the child's revision; empty where the source does not have it.</param>
 [GenerateSerializer, Immutable, Alias("qs.OpenPullAnswer")]
-public sealed record OpenPullAnswer(
+internal sealed record OpenPullAnswer(
     [property: Id(0)] OpenPullStatus Status,
     [property: Id(1)] long Session,
     [property: Id(2)] ClusterUuid Cluster,
@@ -121,7 +122,7 @@ public sealed record OpenPullAnswer(
 /// <param name="Age">How long ago the source's own View was known to be the hub's newest; null where it does not know.</param>
 /// <param name="Path">As in <see cref="OpenPullAnswer"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.SourceDescription")]
-public sealed record SourceDescription(
+internal sealed record SourceDescription(
     [property: Id(0)] NodeId Node,
     [property: Id(1)] ClusterUuid Cluster,
     [property: Id(2)] LogPosition Position,
@@ -154,7 +155,7 @@ public sealed record SourceDescription(
 /// one takes, and none of them has to be waited for. At most 250 ms.
 /// </param>
 [GenerateSerializer, Immutable, Alias("qs.NextPageRequest")]
-public sealed record NextPageRequest(
+internal sealed record NextPageRequest(
     [property: Id(0)] long Session,
     [property: Id(1)] long Number,
     [property: Id(2)] Revision Applied,
@@ -163,7 +164,7 @@ public sealed record NextPageRequest(
     [property: Id(5)] TimeSpan Pace = default);
 
 /// <summary>What a page is. On the wire: explicit numbers, append-only.</summary>
-public enum PageStatus : byte
+internal enum PageStatus : byte
 {
     Unspecified = 0,
     Ok = 1,
@@ -196,7 +197,7 @@ public enum PageStatus : byte
 /// changes of the log's chains would not show there otherwise.
 /// </param>
 [GenerateSerializer, Immutable, Alias("qs.LogPage")]
-public sealed record LogPage(
+internal sealed record LogPage(
     [property: Id(0)] PageStatus Status,
     [property: Id(1)] ClusterUuid Cluster,
     [property: Id(2)] LogPosition Source,

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Reads a block of a snapshot (docs/internals/snapshot-format.md): a store that installs it, and a backup that keeps it.</summary>

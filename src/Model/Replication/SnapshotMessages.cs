@@ -1,7 +1,9 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>The parts of a snapshot, in the order in which they are sent. On disk and on the wire: explicit numbers, append-only.</summary>
-public enum SnapshotSection : byte
+internal enum SnapshotSection : byte
 {
     Unspecified = 0,
 
@@ -38,7 +40,7 @@ public enum SnapshotSection : byte
 /// <param name="Applied">Where the child stands: one that adds pulls on from there, up to the snapshot, before it takes it in.</param>
 /// <remarks>ID 7 is retired.</remarks>
 [GenerateSerializer, Immutable, Alias("qs.OpenSnapshotRequest")]
-public sealed record OpenSnapshotRequest(
+internal sealed record OpenSnapshotRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,
     [property: Id(2)] ClusterUuid Cluster,
@@ -63,7 +65,7 @@ public sealed record OpenSnapshotRequest(
 }
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
-public enum SnapshotStatus : byte
+internal enum SnapshotStatus : byte
 {
     Unspecified = 0,
     Ok = 1,
@@ -93,7 +95,7 @@ public enum SnapshotStatus : byte
 /// <param name="Session">Names the pinned state in <see cref="NextBlockRequest"/>.</param>
 /// <param name="Header">What the snapshot is of (docs/internals/snapshot-format.md); empty unless the status is Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.OpenSnapshotAnswer")]
-public sealed record OpenSnapshotAnswer(
+internal sealed record OpenSnapshotAnswer(
     [property: Id(0)] SnapshotStatus Status,
     [property: Id(1)] long Session,
     [property: Id(2)] Payload Header)
@@ -115,7 +117,7 @@ public sealed record OpenSnapshotAnswer(
 /// <param name="After">The last key that the child has of this part; empty for its beginning.</param>
 /// <param name="MaxBytes">Most bytes of rows; a block of a part that goes on has at least one row.</param>
 [GenerateSerializer, Immutable, Alias("qs.NextBlockRequest")]
-public sealed record NextBlockRequest(
+internal sealed record NextBlockRequest(
     [property: Id(0)] long Session,
     [property: Id(1)] SnapshotSection Section,
     [property: Id(2)] Payload After,
@@ -133,7 +135,7 @@ public sealed record NextBlockRequest(
 
 /// <param name="Block">Rows, with a hash (docs/internals/snapshot-format.md); empty unless the status is Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.NextBlockAnswer")]
-public sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block)
+internal sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block)
 {
     /// <summary>The source prepares the next blocks. It does so for a request with <see cref="NextBlockRequest.AcceptsCompressed"/>.</summary>
     [Id(2)] internal bool ReadsAhead { get; init; }

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 internal enum TroubleKind

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quicksilver.Core;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>Which keyspaces are staged: the rows of <see cref="Keyspace"/>. Immutable.</summary>
 internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>

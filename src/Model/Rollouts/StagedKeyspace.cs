@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>A keyspace with rings. Safe for concurrent use.</summary>
 internal sealed class StagedKeyspace(string name, RolloutState state)

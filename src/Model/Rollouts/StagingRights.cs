@@ -1,4 +1,6 @@
-namespace Quicksilver.Policies;
+using Quicksilver.Core;
+
+namespace Quicksilver.Model;
 
 /// <summary>Finds the rights to the writers' keyspace of a staged keyspace that their holders lack for that keyspace itself.</summary>
 internal static class StagingRights

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 
@@ -7,14 +8,8 @@ namespace Quicksilver.Model;
 /// The authority of a cluster: makes the certificates by which its nodes and trusted applications know each other. Its files <c>ca.pem</c> and
 /// <c>ca.key</c> are in one directory with what it made. Whoever has <c>ca.key</c> can make himself a node.
 /// </summary>
-public sealed class CertificateAuthority
+internal sealed class CertificateAuthority
 {
-    /// <summary>Name of the file with the authority's certificate, which every node has.</summary>
-    public const string CertificateFile = "ca.pem";
-
-    /// <summary>Name of the file with the authority's private key, which no node needs.</summary>
-    public const string KeyFile = "ca.key";
-
     /// <summary>How long an authority is valid.</summary>
     public static readonly TimeSpan AuthorityLife = TimeSpan.FromDays(3653);
 
@@ -38,7 +33,7 @@ public sealed class CertificateAuthority
         ArgumentNullException.ThrowIfNull(time);
         _ = RegionName.Parse(cluster);
         var authority = new CertificateAuthority(directory, time);
-        if (File.Exists(authority.PathOf(CertificateFile)))
+        if (File.Exists(authority.PathOf(CertificateFiles.AuthorityFile)))
         {
             throw new IOException($"'{directory}' has an authority already. Use it, or another directory.");
         }
@@ -46,8 +41,8 @@ public sealed class CertificateAuthority
         PrivateFiles.CreateDirectory(directory);
 
         // A key alone is what an interrupted call has left: it is used.
-        using var key = authority.ReadOrMakeKey(KeyFile);
-        authority.Write(KeyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
+        using var key = authority.ReadOrMakeKey(CertificateFiles.AuthorityKeyFile);
+        authority.Write(CertificateFiles.AuthorityKeyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
         using var certificate = CertificateSigning.MakeAuthority(cluster, key, time.GetUtcNow());
         authority.WriteAuthority(certificate);
         return authority;
@@ -57,9 +52,9 @@ public sealed class CertificateAuthority
     public static CertificateAuthority Open(string directory, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(time);
-        return File.Exists(Path.Combine(directory, KeyFile)) && File.Exists(Path.Combine(directory, CertificateFile))
+        return File.Exists(Path.Combine(directory, CertificateFiles.AuthorityKeyFile)) && File.Exists(Path.Combine(directory, CertificateFiles.AuthorityFile))
             ? new(directory, time)
-            : throw new IOException($"'{directory}' has no authority ({CertificateFile}, {KeyFile}). Make one with qs certificates init, or name its directory.");
+            : throw new IOException($"'{directory}' has no authority ({CertificateFiles.AuthorityFile}, {CertificateFiles.AuthorityKeyFile}). Make one with qs certificates init, or name its directory.");
     }
 
     /// <summary>Makes the certificate and key of a node, <c>NODE.pem</c> and <c>NODE.key</c>.</summary>
@@ -81,7 +76,7 @@ public sealed class CertificateAuthority
         {
             var name = With(authority => authority.Name);
             return Names.IsValid(name) ? name : throw new IOException(
-                $"The authority in '{PathOf(CertificateFile)}' is named '{name}', which is not the name of a cluster. Make certificates with the tool that made this authority.");
+                $"The authority in '{PathOf(CertificateFiles.AuthorityFile)}' is named '{name}', which is not the name of a cluster. Make certificates with the tool that made this authority.");
         }
     }
 
@@ -95,9 +90,9 @@ public sealed class CertificateAuthority
     /// <summary>Makes the authority's own certificate anew, with the same key: certificates that it has made stay good, also where it was over.</summary>
     public void RenewAuthority()
     {
-        using var renewed = With(authority => SigningAuthority.CanRenewItself(authority.Issuer)
+        using var renewed = With(authority => CertificateFields.CanRenewItself(authority.Issuer)
             ? authority.RenewItself(_time.GetUtcNow())
-            : throw new IOException($"The authority in '{PathOf(CertificateFile)}' was not made by qs. "
+            : throw new IOException($"The authority in '{PathOf(CertificateFiles.AuthorityFile)}' was not made by qs. "
                 + "Renew it with the tool that made it, and name the certificates to renew."));
         WriteAuthority(renewed);
     }
@@ -126,15 +121,15 @@ public sealed class CertificateAuthority
     {
         using var old = ReadAll(PathOf(file))[0];
         var name = PeerName.Of(old) ?? throw new IOException($"'{PathOf(file)}' does not name a node or application.");
-        var (files, hosts) = (CertificateFiles.Of(PathOf(file)), CertificateSigning.HostsOf(old));
-        if (Path.GetFullPath(files.Authorities) != Path.GetFullPath(PathOf(CertificateFile)))
+        var (files, hosts) = (CertificateFiles.Of(PathOf(file)), CertificateFields.HostsOf(old));
+        if (Path.GetFullPath(files.Authorities) != Path.GetFullPath(PathOf(CertificateFiles.AuthorityFile)))
         {
             return Issue(name, hosts, life, withNewKey);
         }
 
         ThrowIfNotRenewable(file, withNewKey);
         using var key = withNewKey ? NewKey() : FindKey(files, old) ?? NewKey();
-        var mark = CertificateSigning.RenewsItself(old) ? CertificateSigning.RenewalMark : null;
+        var mark = CertificateFields.RenewsItself(old) ? CertificateFields.RenewalMark : null;
         var signed = With(authority => authority.Sign(
             name, key, hosts, _time.GetUtcNow(), life, own: null, mark, CertificateOrigin.ByHand, CertificateTerm.Of(old)));
         return Install(files, signed, key);
@@ -178,9 +173,9 @@ public sealed class CertificateAuthority
     private void WriteAuthority(X509Certificate2 certificate)
     {
         // While the authority changes, the other one is in the file, too.
-        var present = File.Exists(PathOf(CertificateFile)) ? ReadAll(PathOf(CertificateFile)) : [];
+        var present = File.Exists(PathOf(CertificateFiles.AuthorityFile)) ? ReadAll(PathOf(CertificateFiles.AuthorityFile)) : [];
         var others = present.Where(other => KeyId.Of(other) != KeyId.Of(certificate));
-        Write(CertificateFile, string.Join('\n', others.Prepend(certificate).Select(one => one.ExportCertificatePem())), isSecret: false);
+        Write(CertificateFiles.AuthorityFile, string.Join('\n', others.Prepend(certificate).Select(one => one.ExportCertificatePem())), isSecret: false);
     }
 
     private X509Certificate2 Issue(PeerName name, IReadOnlyCollection<string> hosts, TimeSpan life, bool withNewKey = false)
@@ -202,7 +197,7 @@ public sealed class CertificateAuthority
     private void ThrowIfTaken(PeerName name)
     {
         var file = PathOf($"{name.Name}.pem");
-        if (file == PathOf(CertificateFile))
+        if (file == PathOf(CertificateFiles.AuthorityFile))
         {
             throw new IOException($"The name '{name.Name}' is taken by the files of the authority. Use another one.");
         }
@@ -230,8 +225,8 @@ public sealed class CertificateAuthority
     {
         try
         {
-            var file = PathOf(CertificateFile);
-            using var authority = SigningAuthority.Of([.. ReadAll(file)], ReadKey(KeyFile), file, PathOf(KeyFile));
+            var file = PathOf(CertificateFiles.AuthorityFile);
+            using var authority = SigningAuthority.Of([.. ReadAll(file)], ReadKey(CertificateFiles.AuthorityKeyFile), file, PathOf(CertificateFiles.AuthorityKeyFile));
             return use(authority);
         }
         catch (CertificateException e)

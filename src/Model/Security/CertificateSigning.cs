@@ -1,24 +1,13 @@
-using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 
 /// <summary>What is in the certificates of a cluster, wherever its authority is kept.</summary>
 internal static class CertificateSigning
 {
-    /// <summary>
-    /// The hub renews only a certificate with this in its subject. One that was made by hand must end when its maker said.
-    /// </summary>
-    public const string RenewalMark = "OU=joined";
-
-    /// <summary>
-    /// The ID of another key follows, whose revocation covers this certificate. A machine names its credentials, because a restore can
-    /// lose its row. The administrator of a hub machine names the key of that machine's node.
-    /// </summary>
-    public const string SourceMark = "OU=admitted-by-";
-
     /// <param name="replaced">The result is valid whenever this one is, even if the clock is wrong.</param>
     public static X509Certificate2 MakeAuthority(
         string cluster, AsymmetricAlgorithm key, DateTimeOffset now, X509Certificate2? replaced = null)
@@ -69,39 +58,12 @@ internal static class CertificateSigning
         var signer = issuerKey is RSA rsa
             ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
             : X509SignatureGenerator.CreateForECDsa((ECDsa)issuerKey);
-        var isUnattended = mark == RenewalMark || origin == CertificateOrigin.Operator;
+        var isUnattended = mark == CertificateFields.RenewalMark || origin == CertificateOrigin.Operator;
         var (start, _, end) = replaced?.Renew(now, life, isUnattended) ?? CertificateTerm.From(now, life);
         var last = new DateTimeOffset(issuer.NotAfter);
         return request.Create(
             issuer.SubjectName, signer, start, end < last ? end : last, new CertificateStamp(origin, now).NewSerialNumber());
     }
-
-    public static bool RenewsItself(X509Certificate2 certificate) => certificate.Subject.Split(", ").Contains(RenewalMark);
-
-    /// <inheritdoc cref="SourceMark"/>
-    public static string? FindSource(X509Certificate2 certificate) =>
-        Array.Find(certificate.Subject.Split(", "), part => part.StartsWith(SourceMark, StringComparison.Ordinal))?[SourceMark.Length..];
-
-    public static DateTimeOffset IssuedAt(X509Certificate2 certificate) => CertificateStamp.Of(certificate).IssuedAt;
-
-    public static string[] HostsOf(X509Certificate2 certificate) =>
-    [
-        .. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))),
-    ];
-
-    /// <summary>Those of the hosts that the certificate does not name, in any spelling.</summary>
-    public static string[] FindMissingHosts(X509Certificate2 certificate, IEnumerable<string> hosts) =>
-    [
-        .. hosts.ExceptBy(
-            HostsOf(certificate),
-            host =>
-                IPAddress.TryParse(host, out var address) ? $"{new IPAddress(address.GetAddressBytes())}" : new IdnMapping().GetAscii(host),
-            StringComparer.OrdinalIgnoreCase),
-    ];
-
-    public static bool IsOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
-        certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 
     private static CertificateRequest RequestFor(string name, AsymmetricAlgorithm key) => key is RSA rsa
         ? new($"CN={name}", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)

@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Asks a hub member for certificates with the key of the caller's credentials. It is sent as JSON.</summary>

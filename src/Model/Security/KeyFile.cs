@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 

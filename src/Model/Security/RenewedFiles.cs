@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 
@@ -27,7 +28,7 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
             throw Unusable("it has another name or key");
         }
 
-        return CertificateSigning.FindMissingHosts(signed[0], hosts) is [var lost, ..]
+        return CertificateFields.FindMissingHosts(signed[0], hosts) is [var lost, ..]
             ? throw Unusable($"it lacks the host {lost}")
             : signed[0];
     }
@@ -35,7 +36,7 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
     /// <summary>Throws <see cref="IOException"/> unless a running node can use it in place of its certificate.</summary>
     public void CheckReplaces(PeerCertificate current, DateTimeOffset now)
     {
-        using var signed = Check(current.Name.Name.Value, [KeyId.Of(current.Own)], CertificateSigning.HostsOf(current.Own), now);
+        using var signed = Check(current.Name.Name.Value, [KeyId.Of(current.Own)], CertificateFields.HostsOf(current.Own), now);
         if (PeerName.Of(signed) != current.Name || signed.Subject != current.Own.Subject)
         {
             throw Unusable("it has another name");
@@ -59,7 +60,7 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
         if (Authorities is not null)
         {
             // The old certificate may still need an authority that is about to go.
-            var leaving = FindCertificates(files.Authorities).ExceptBy(Pem.ReadCertificates(Authorities).Select(KeyId.Of), KeyId.Of);
+            var leaving = PeerCertificate.FindAll(files.Authorities).ExceptBy(Pem.ReadCertificates(Authorities).Select(KeyId.Of), KeyId.Of);
             ReplaceIfChanged(files.Authorities, SigningAuthority.PemOf(leaving) + Authorities);
         }
 
@@ -75,19 +76,6 @@ internal sealed record RenewedFiles(string Certificate, string? Authorities = nu
         if (Authorities is not null)
         {
             ReplaceIfChanged(files.Authorities, Authorities);
-        }
-    }
-
-    /// <summary>Empty for a file that is missing or corrupted, which a renewal repairs.</summary>
-    public static X509Certificate2Collection FindCertificates(string file)
-    {
-        try
-        {
-            return PeerCertificate.ReadAll(file);
-        }
-        catch (CertificateException)
-        {
-            return [];
         }
     }
 

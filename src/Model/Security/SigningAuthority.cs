@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model;
 
@@ -16,7 +17,7 @@ internal sealed class SigningAuthority : IDisposable
     public X509Certificate2 Issuer { get; }
 
     /// <summary>They follow each certificate in its file.</summary>
-    public X509Certificate2Collection Intermediates => [.. _certificates.Where(one => !IsRoot(one))];
+    public X509Certificate2Collection Intermediates => [.. _certificates.Where(one => !CertificateFields.IsRoot(one))];
 
     /// <summary>The common name. <c>qs certificates init</c> names an authority after its cluster.</summary>
     public string Name => Issuer.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
@@ -47,9 +48,9 @@ internal sealed class SigningAuthority : IDisposable
     public static SigningAuthority Of(X509Certificate2Collection certificates, AsymmetricAlgorithm key, string file, string keyFile)
     {
         // A file can have an authority twice, from before and after its renewal. An old root may have no constraints at all.
-        var issuer = certificates.Where(one => CertificateSigning.IsOf(one, key)).MaxBy(one => one.NotAfter);
+        var issuer = certificates.Where(one => CertificateFields.IsOf(one, key)).MaxBy(one => one.NotAfter);
         if (issuer is not null
-            && (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault()?.CertificateAuthority ?? IsRoot(issuer)))
+            && (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault()?.CertificateAuthority ?? CertificateFields.IsRoot(issuer)))
         {
             return new(issuer, key, certificates, file);
         }
@@ -120,7 +121,7 @@ internal sealed class SigningAuthority : IDisposable
     {
         using var chain = NodeTrust.ChainOf([Issuer, .. Intermediates], [Issuer], now);
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.AllowUnknownCertificateAuthority;
-        return chain.Build(certificate) && chain.ChainElements is [_, var signer, ..] && CertificateSigning.IsOf(signer.Certificate, _key);
+        return chain.Build(certificate) && chain.ChainElements is [_, var signer, ..] && CertificateFields.IsOf(signer.Certificate, _key);
     }
 
     public static string KeyIdentifierIn(X509Certificate2 certificate) =>
@@ -129,13 +130,6 @@ internal sealed class SigningAuthority : IDisposable
             : "";
 
     public string ExportKey() => _key.ExportPkcs8PrivateKeyPem() + "\n";
-
-    public static bool IsRoot(X509Certificate2 certificate) => certificate.Subject == certificate.Issuer;
-
-    /// <summary>False for an authority that <see cref="RenewItself"/> would give another name, or take from its own issuer.</summary>
-    public static bool CanRenewItself(X509Certificate2 authority) =>
-        authority.GetNameInfo(X509NameType.SimpleName, forIssuer: false) is var name
-        && IsRoot(authority) && Names.IsValid(name) && authority.Subject == $"CN={name}";
 
     public static string PemOf(IEnumerable<X509Certificate2> certificates) =>
         string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));

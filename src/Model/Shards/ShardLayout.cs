@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>Which nodes of a region keep which values. A shard is the same range of slots in every sharded keyspace. Immutable.</summary>

@@ -1,5 +1,5 @@
 using System.Net;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Operator;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using static Quicksilver.Model.SigningAuthority;
 
@@ -65,7 +66,7 @@ internal sealed class Authority : IDisposable
         }
 
         var certificates = Parse(CertificateKey, Pem.RequireCertificates);
-        List<X509Certificate2> roots = [.. certificates.Where(IsRoot), .. secret.ContainsKey(RootKey) ? Parse(RootKey, Pem.ReadCertificates) : []];
+        List<X509Certificate2> roots = [.. certificates.Where(CertificateFields.IsRoot), .. secret.ContainsKey(RootKey) ? Parse(RootKey, Pem.ReadCertificates) : []];
         X509Certificate2Collection trusted = [.. roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)];
         var signing = Load(certificates, Parse(PrivateKey, Pem.ReadKey), tls);
         var end = CertificateEnd.Of(signing.Issuer, certificates, trusted, now);
@@ -144,7 +145,7 @@ internal sealed class Authority : IDisposable
     }
 
     /// <summary>The file with which a hub member signs.</summary>
-    public string WithKey => (IsRoot(_signing.Issuer) ? PemOf([_signing.Issuer]) : "") + Chain + _signing.ExportKey();
+    public string WithKey => (CertificateFields.IsRoot(_signing.Issuer) ? PemOf([_signing.Issuer]) : "") + Chain + _signing.ExportKey();
 
     /// <summary>Differs for two authorities, and after a renewal of one.</summary>
     public string Thumbprint => _signing.Thumbprint;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
@@ -58,7 +59,7 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
         var (isDue, present) = (IsDue(files, origin, now), HoldersIn(files));
         var signing = HasAuthority || files.ContainsKey(AuthorityFile) ? authority.WithKey : null;
         var toIssue = (isDue ? Holders.Union(present) : Holders.Except(present)).ToList();
-        if (toIssue.Count == 0 && Text(CertificateAuthority.CertificateFile) == authority.Trusted && Text(AuthorityFile) == signing)
+        if (toIssue.Count == 0 && Text(CertificateFiles.AuthorityFile) == authority.Trusted && Text(AuthorityFile) == signing)
         {
             return null;
         }
@@ -76,7 +77,7 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
             Set($"{holder}.key", key.ExportPkcs8PrivateKeyPem() + "\n");
         }
 
-        Set(CertificateAuthority.CertificateFile, authority.Trusted);
+        Set(CertificateFiles.AuthorityFile, authority.Trusted);
         if (signing is not null)
         {
             Set(AuthorityFile, signing);

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using k8s;
 using k8s.Models;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Operator;
 
@@ -84,7 +84,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
     private async Task PublishAsync(V1ConfigMap map, Authority authority, CancellationToken cancellation)
     {
         var signer = map.GetAnnotation(SignerAnnotation);
-        var trusted = map.Data?.TryGetValue(CertificateAuthority.CertificateFile, out var text) == true ? text : null;
+        var trusted = map.Data?.TryGetValue(CertificateFiles.AuthorityFile, out var text) == true ? text : null;
         if (signer == authority.Signer && trusted == authority.Trusted)
         {
             return;
@@ -97,7 +97,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
         }
 
         map.SetAnnotation(SignerAnnotation, authority.Signer);
-        map.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authority.Trusted };
+        map.Data = new Dictionary<string, string> { [CertificateFiles.AuthorityFile] = authority.Trusted };
         await api.SaveAsync(map, cancellation);
     }
 

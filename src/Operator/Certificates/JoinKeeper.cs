@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using k8s;
 using k8s.Models;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
@@ -107,7 +108,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
     /// <summary>With the <see cref="Authority.Signer"/>, against which a copy of the authority is checked if the hub moves here.</summary>
     private async Task PublishAsync(IDictionary<string, byte[]> own, CancellationToken cancellation)
     {
-        var authorities = Encoding.ASCII.GetString(own[CertificateAuthority.CertificateFile]);
+        var authorities = Encoding.ASCII.GetString(own[CertificateFiles.AuthorityFile]);
         var certificates = Pem.RequireCertificates(Encoding.ASCII.GetString(own[$"{spec.Name}.pem"]));
         using var chain = NodeTrust.ChainOf(certificates, Pem.ReadCertificates(authorities), time.GetUtcNow());
         chain.Build(certificates[0]);
@@ -117,7 +118,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
         if (map.Data?.Values.SequenceEqual([authorities]) != true || map.GetAnnotation(CertificateKeeper.SignerAnnotation) != signer)
         {
             map.SetAnnotation(CertificateKeeper.SignerAnnotation, signer);
-            map.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authorities };
+            map.Data = new Dictionary<string, string> { [CertificateFiles.AuthorityFile] = authorities };
             await api.SaveAsync(map, cancellation);
         }
     }
@@ -131,7 +132,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
 
         var paths = CertificateFiles.Of(ownCertificate);
         (string Name, string Path)[] copies =
-            [(CertificateAuthority.CertificateFile, paths.Authorities), ($"{spec.Name}.key", paths.Key), ($"{spec.Name}.pem", paths.Certificate)];
+            [(CertificateFiles.AuthorityFile, paths.Authorities), ($"{spec.Name}.key", paths.Key), ($"{spec.Name}.pem", paths.Certificate)];
         foreach (var (name, path) in copies)
         {
             if (Encoding.ASCII.GetString(files[name]) is var text && (!File.Exists(path) || File.ReadAllText(path) != text))

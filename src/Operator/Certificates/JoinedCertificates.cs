@@ -1,5 +1,6 @@
 using System.Text;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
@@ -49,7 +50,7 @@ internal sealed class JoinedCertificates(IReadOnlyList<string> members, int days
         }
 
         var end = new DateTimeOffset(Pem.RequireCertificates(signed.Certificates[all[0]])[0].NotAfter);
-        Set(CertificateAuthority.CertificateFile, signed.Authorities);
+        Set(CertificateFiles.AuthorityFile, signed.Authorities);
         Set(CertificateBundle.IssuedFile, $"{OriginOf(signed)} {(now + ((end - now) / 2)).ToUnixTimeSeconds()}");
         return updated;
     }

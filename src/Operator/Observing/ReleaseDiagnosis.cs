@@ -1,5 +1,6 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Operator;
 

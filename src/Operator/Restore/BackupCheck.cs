@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Blobs;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Operator;
 

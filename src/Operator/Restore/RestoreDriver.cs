@@ -1,7 +1,7 @@
 using System.Globalization;
 using k8s.Models;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Operator;
 

@@ -1,5 +1,5 @@
 using Quicksilver.Cli;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Operator;
 

@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -16,7 +15,7 @@ public interface IQuicksilverReplica : IQuicksilverClient
     new ILocalKeyspace Keyspace(string name);
 
     /// <summary>Revision, lag and state of the replica; null before its start and after it was disposed.</summary>
-    NodeStatus? Status { get; }
+    ReplicaStatus? Status { get; }
 
     /// <summary>
     /// Why the application should get no traffic, or null: the replica has not started, has no data, lags, is corrupted, or has diverged. An unreachable

@@ -2,12 +2,12 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// One keyspace of a replica in this process. What can be answered at once is read from a View here; everything else takes the SDK's own way, which

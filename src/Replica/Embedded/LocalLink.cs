@@ -1,8 +1,7 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>The SDK's way to the node in this process: one session, from <see cref="Open"/> until the link is disposed.</summary>
 internal sealed class LocalLink(TimeProvider time) : ILink

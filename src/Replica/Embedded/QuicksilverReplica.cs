@@ -2,19 +2,18 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// A replica in this process, with the SDK over it. Owned by a host: <see cref="StartAsync"/>, <see cref="StopAsync"/>, and
 /// <see cref="DisposeAsync"/>, once each and in this order; reads and writes wait for the start up to their deadline, and go on until it is disposed.
 /// </summary>
-public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedService, IStartsEarly, IAsyncDisposable, IDisposable
+internal sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedService, IStartsEarly, IAsyncDisposable, IDisposable
 {
     /// <summary>How often a start looks whether there is data.</summary>
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(20);
@@ -37,7 +36,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     public QuicksilverReplica(QuicksilverReplicaOptions options, TimeProvider time, ILoggerFactory loggers)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (!OrleansTransport.IsSupported)
+        if (OrleansTransport.Current is null)
         {
             throw OrleansTransport.Unsupported("The embedded replica needs it: use the client with UseHttp, or remove that setting.");
         }
@@ -74,6 +73,9 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
 
     /// <inheritdoc/>
     public NodeStatus? Status => Engines?.Monitor.Status;
+
+    ReplicaStatus? IQuicksilverReplica.Status =>
+        Status is { } node ? new(node.Position, node.LagRevisions, node.Lag, node.State, node.Condition) : null;
 
     /// <inheritdoc/>
     public string? NotReady => Engines is { } engines ? engines.Monitor.NotReady : "the embedded replica is not running";

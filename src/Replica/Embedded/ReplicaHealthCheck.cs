@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Hosting;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>Unhealthy where <see cref="IQuicksilverReplica.NotReady"/> says why; never for a hub that cannot be reached.</summary>
 /// <remarks>Degraded while a loop keeps failing or a ring is missing, because <c>qs status</c> cannot ask an embedded replica.</remarks>
@@ -21,10 +22,11 @@ internal sealed class ReplicaHealthCheck(IQuicksilverReplica replica) : IHealthC
             }
         }
 
+        var node = (replica as QuicksilverReplica)?.Status;
         return Task.FromResult(replica.NotReady is { } reason
             ? new HealthCheckResult(context.Registration.FailureStatus, reason, data: data)
-            : status?.FailingLoops is { } loops ? HealthCheckResult.Degraded(string.Join(' ', loops.Select(Diagnosis.Describe)), data: data)
-            : status?.CopyProblems is { } problems ? HealthCheckResult.Degraded(string.Join(' ', problems), data: data)
+            : node?.FailingLoops is { } loops ? HealthCheckResult.Degraded(string.Join(' ', loops.Select(Diagnosis.Describe)), data: data)
+            : node?.CopyProblems is { } problems ? HealthCheckResult.Degraded(string.Join(' ', problems), data: data)
             : HealthCheckResult.Healthy(data: data));
     }
 }

@@ -1,8 +1,7 @@
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>What the reports of an embedded replica's client need to know of the replica.</summary>
 internal sealed class ReplicaReports(QuicksilverReplica replica) : ILocalReplica

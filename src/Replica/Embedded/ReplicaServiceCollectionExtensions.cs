@@ -3,7 +3,8 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 
@@ -28,6 +29,7 @@ public static class ReplicaServiceCollectionExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
         services.AddReportingHost();
+        OrleansTransport.Current?.AddTo(services);
         services.AddSingleton(provider =>
         {
             var options = new QuicksilverReplicaOptions { Host = provider.GetRequiredService<ReportingHost>() };

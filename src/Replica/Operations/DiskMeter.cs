@@ -1,9 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Storage.Native;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>Measures what uses the disk of a node. Any thread may ask.</summary>
 /// <param name="logKeptBecause">Why the change log is not shorter; null if that is not known yet.</param>

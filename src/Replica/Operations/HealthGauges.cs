@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
+using Quicksilver.Cluster;
 
 namespace Quicksilver.Replica;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

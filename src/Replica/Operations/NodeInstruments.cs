@@ -1,11 +1,9 @@
 using System.Diagnostics.Metrics;
-using Quicksilver.Grains;
-using Quicksilver.Model;
-using Quicksilver.Replica;
+using Quicksilver.Core;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// The meter <c>Quicksilver</c> of one node. Every instrument carries the tag <c>node</c>, because a development process has

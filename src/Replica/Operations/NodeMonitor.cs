@@ -1,11 +1,11 @@
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Replication;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>Puts together what the parts of a node say of themselves: first its storage, then its role.</summary>
 /// <param name="downstreams">Null for an embedded replica.</param>

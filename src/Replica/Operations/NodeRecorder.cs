@@ -1,9 +1,8 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Keeps figures of the last minutes at the node that makes them, so that whoever looks sees what was before. A few reads of memory for each sample, and

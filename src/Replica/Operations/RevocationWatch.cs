@@ -1,12 +1,11 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>Gives the transport of a node the revoked certificates that its store has, and those of its <see cref="AccessCopy"/>.</summary>
 internal sealed partial class RevocationWatch(NodeStore store, PeerTransport transport, OwnRevocation own, ILogger<RevocationWatch> logger)

@@ -1,9 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>How a node takes part in telling of its cluster to the one above.</summary>
-public interface IReports
+internal interface IReports
 {
     /// <summary>
     /// Sends a report to the cluster that this node pulls from, and returns its answer. Null where the node pulls from its own region or from nobody,

@@ -1,8 +1,8 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// What one cluster knows of itself, of the regions below it and of the hub; and when it should know more. Decides only: <c>OverviewGrain</c> asks and sends.

@@ -1,9 +1,9 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Bounds what a region can say of itself: it is kept, sent on, and shown to people.</summary>
 internal static class ReportCheck

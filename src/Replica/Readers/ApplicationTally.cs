@@ -1,9 +1,9 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Sorts the readers of one ring by application and problem. It does not know the change: the gate decides what is new.</summary>
 internal static class ApplicationTally

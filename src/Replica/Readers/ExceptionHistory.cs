@@ -1,6 +1,4 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Replica;
 

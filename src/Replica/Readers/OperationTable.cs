@@ -1,6 +1,5 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Replica;
 

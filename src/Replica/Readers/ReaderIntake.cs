@@ -1,10 +1,10 @@
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Checks the reports of readers, and files them in the node's <see cref="ReaderTable"/>.</summary>
 internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)

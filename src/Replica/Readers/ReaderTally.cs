@@ -1,7 +1,7 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Counts the healthy and the failed readers of each ring, for the gate of a rollout.</summary>
 internal static class ReaderTally

@@ -1,9 +1,8 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 

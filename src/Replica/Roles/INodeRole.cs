@@ -1,14 +1,15 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// How changes get into the store of a node: by Raft on a hub member, from an upstream on a replica. <see cref="Hosting.NodeRuntime"/>
+/// How changes get into the store of a node: by Raft on a hub member, from an upstream on a replica. <see cref="Replica.NodeRuntime"/>
 /// adds what all nodes have in common, and disposes the role before it closes the store. The properties are safe for concurrent use.
 /// </summary>
 internal interface INodeRole : IAsyncDisposable

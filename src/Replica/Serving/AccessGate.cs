@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Why a read is refused.</summary>
 internal readonly record struct ReadRefusal(ReadStatus Status, string? Problem);

@@ -1,7 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Judges administration by <see cref="AdminRights"/>, with the policies by which the node judges reads.</summary>
 internal sealed class AdminGate(NodeContext node)

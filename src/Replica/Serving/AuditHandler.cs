@@ -1,11 +1,11 @@
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Tells from this node's change log who changed what, the newest first. Each answer looks at a bounded part of the log, and says where to go on, at any

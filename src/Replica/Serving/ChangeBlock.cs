@@ -1,8 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Packs what a record changes into the blocks of answers (<see cref="ReadBlocks"/>).</summary>
 internal static class ChangeBlock

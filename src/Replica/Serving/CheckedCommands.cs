@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// The commands of a call from another process, each checked. Whoever hands commands to a sequencer takes them from here: what a member cannot

@@ -1,16 +1,15 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// The door for commands: reads the block, checks each command, and hands the good ones on. A bad command gets its own outcome
 /// and does not keep the others from theirs.
 /// </summary>
-public sealed class CommitHandler(NodeContext node, ICommitRouter path)
+internal sealed class CommitHandler(NodeContext node, ICommitRouter path)
 {
     /// <summary>More than a principal adds to a command.</summary>
     private const int MaxWrapperBytes = 128;

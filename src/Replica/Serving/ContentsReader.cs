@@ -1,8 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Finds the sizes and the last changes for one page of keyspaces, from a bounded number of rows and records.</summary>
 internal sealed class ContentsReader(KeyspaceCounter sizes)

@@ -1,8 +1,6 @@
 using System.Text;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Decides whether a node takes a write, by the history that the write names and the restores that the node knows of.</summary>
 internal static class HistoryCheck

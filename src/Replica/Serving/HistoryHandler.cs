@@ -1,14 +1,12 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>How a node answers questions about the past.</summary>
-public sealed record HistoryHandlerOptions
+internal sealed record HistoryHandlerOptions
 {
     /// <summary>Records that are looked at for one answer, where none of their keys is wanted. Default 10,000, which take about 35 ms.</summary>
     public int MaxRecords { get; init; } = 10_000;
@@ -18,7 +16,7 @@ public sealed record HistoryHandlerOptions
 /// Tells from this node's change log what keys were. Nothing leads from a key to its records, so they are searched, the newest first, a bounded number for
 /// each answer; the answer says where to go on, at any node. What a region's log does not reach, the hub answers.
 /// </summary>
-public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryHandlerOptions options)
+internal sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryHandlerOptions options)
 {
     private const HistoryFlags InKeyOrder = HistoryFlags.Kept | HistoryFlags.DeletedKeyspace;
 

@@ -1,9 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Where commands go from this node: into the sequencer here, to the leader, or over the link to the hub.</summary>
-public interface ICommitRouter
+internal interface ICommitRouter
 {
     /// <summary>
     /// Commits validated commands; outcomes in the same order. Never throws for what became of a command. The context is that

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>A route that can lead to another hub by the time that commands are sent: that of a region.</summary>
 internal interface IFencedRouter : ICommitRouter

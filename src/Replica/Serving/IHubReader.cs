@@ -1,10 +1,9 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Asks the hub for what this node's View cannot answer. Every call returns null where the hub cannot be asked.</summary>
-public interface IHubReader
+internal interface IHubReader
 {
     /// <summary>
     /// Hub nodes: a revision that is not older than any write acknowledged before the call. Null in a region, which forwards.

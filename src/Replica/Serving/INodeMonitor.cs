@@ -1,15 +1,16 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Figures of a node over the last minutes.</summary>
-public interface INodeRecorder
+internal interface INodeRecorder
 {
     NodeTrend Trend { get; }
 }
 
 /// <summary>What of a node only its host can tell.</summary>
-public interface INodeMonitor
+internal interface INodeMonitor
 {
     NodeStatus Status { get; }
 

@@ -1,9 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Storage.Native;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Answers the history requests that are read from <see cref="KeptRows"/> in key order, not from the change log. Only a hub member has these rows.</summary>
 internal static class KeptRowReader

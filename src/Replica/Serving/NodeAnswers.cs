@@ -1,7 +1,7 @@
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>What answers the SDK on one node, over what its role offers: the order of writes, and reads that only the hub can answer.</summary>
-public sealed class NodeAnswers
+internal sealed class NodeAnswers
 {
     /// <param name="stopping">Ends what waits for a change.</param>
     public NodeAnswers(NodeContext node, ICommitRouter commits, IHubReader hub, ReadHandlerOptions options, TimeProvider time, CancellationToken stopping)

@@ -1,15 +1,14 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Answers what applications ask of this node. The grains come here with what came over the wire, and an application that has the node in its own
 /// process without them. Holds no state.
 /// </summary>
-public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler watches, HistoryHandler history, CommitHandler commits)
+internal sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler watches, HistoryHandler history, CommitHandler commits)
     : INodeCalls, ILocalWatches
 {
     private readonly AccessGate _access = new(node);

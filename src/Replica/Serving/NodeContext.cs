@@ -1,16 +1,14 @@
 using System.Diagnostics;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>What the grains of a node know of it. One per node, made by the host.</summary>
 /// <param name="Gateway">Where clients reach this node: <c>host:port</c>; empty for a replica in an application's process.</param>
 /// <param name="Upstreams">Gateways this node pulls from; empty for the hub.</param>
-public sealed record NodeContext(
+internal sealed record NodeContext(
     NodeId Node, NodeRole Role, RegionName Region, string Gateway, IReadOnlyList<string> Upstreams, NodeStore Store, ILogClock Clock)
 {
     /// <summary>The clock of this machine.</summary>

@@ -1,9 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Tells clients, which read by keyspace id, which copy of a staged keyspace they should read. Safe for concurrent use.</summary>
 internal sealed class NodeRings(NodeContext node)

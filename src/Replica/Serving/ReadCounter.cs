@@ -1,4 +1,4 @@
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Counts what a node reads, once for each answer. Spread over cells, so that processors which answer at the same time do not wait for each other.

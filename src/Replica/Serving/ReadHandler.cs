@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>How a node waits for fresh enough state.</summary>
-public sealed record ReadHandlerOptions
+internal sealed record ReadHandlerOptions
 {
     /// <summary>How long a read waits here for the revision it needs before the hub is asked. Default 2 s.</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromSeconds(2);
@@ -23,7 +23,7 @@ public sealed record ReadHandlerOptions
 /// Decides which View answers a read, or that the hub must. A read that asks for nothing newer than the current View passes
 /// without waiting.
 /// </summary>
-public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOptions options, TimeProvider time)
+internal sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOptions options, TimeProvider time)
 {
     internal const string NoData = "This node has no data yet; it replicates as soon as an upstream is reachable";
 

@@ -1,9 +1,10 @@
 using System.Text;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>The changes of one record as an audit shows them.</summary>
 internal static class RecordChanges

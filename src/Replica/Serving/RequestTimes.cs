@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>How long this node takes for what applications ask of it. Safe for concurrent use.</summary>
 internal sealed class RequestTimes(Meter meter, TimeProvider time)

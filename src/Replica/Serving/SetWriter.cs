@@ -1,10 +1,9 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Member = (string Principal, string Credential);
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Commits the commands of a <see cref="PrincipalSet"/>, each on behalf of the members that permit it. The hub may have newer rights

@@ -1,10 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Reads a View into the packed blocks of answers. Every answer stays within its budget and one row.</summary>
 internal static class StateReader

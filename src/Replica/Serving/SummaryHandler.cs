@@ -1,10 +1,10 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Answers <see cref="ISummaryGrain"/> from one View, by the policies that judge the caller's reads and writes.</summary>
 internal sealed class SummaryHandler(NodeContext node, ReadHandler reads)

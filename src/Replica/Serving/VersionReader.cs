@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

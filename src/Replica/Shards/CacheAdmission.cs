@@ -1,5 +1,5 @@
 using System.IO.Hashing;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

@@ -1,5 +1,5 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;

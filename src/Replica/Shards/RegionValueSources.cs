@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Replica;
@@ -16,7 +17,7 @@ internal interface IRegionLinks
 }
 
 /// <summary>Asks owners over the links of the region, and the upstream over the link of replication.</summary>
-/// <param name="patience">As <see cref="Hosting.RuntimeSettings.Patience"/>.</param>
+/// <param name="patience">As <see cref="Replica.RuntimeSettings.Patience"/>.</param>
 internal sealed class RegionValueSources(IRegionLinks links, IHubReader upstream, Action onBehind, TimeSpan? patience, TimeProvider time) : IValueSources
 {
     // Together with the wait for a revision they fit into the time that a caller waits for an answer.

@@ -1,4 +1,4 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 
 namespace Quicksilver.Replica;
 

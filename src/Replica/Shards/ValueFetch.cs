@@ -30,7 +30,7 @@ internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue>
     /// <summary>In the order of <see cref="Wanted"/>; null for one that has not come. Invariant: each matches its stub.</summary>
     public byte[]?[] Values { get; } = new byte[wanted.Count][];
 
-    /// <summary>As <see cref="Contracts.GetManyRequest.Hops"/>, of the read that needs the values.</summary>
+    /// <summary>As <see cref="Core.GetManyRequest.Hops"/>, of the read that needs the values.</summary>
     public byte Hops { get; init; }
 
     /// <summary>True for a node that has this one as its upstream. It may be an owner, so owners must not pass the fetch on.</summary>

@@ -1,10 +1,10 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Replication;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>The log of the node behind the gateway of a link, through its grain.</summary>
 /// <param name="restores">Null for a hub member, whose word needs no proof.</param>

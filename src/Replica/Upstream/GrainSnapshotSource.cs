@@ -1,9 +1,10 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>The state of the node behind the gateway of a link, through its grain.</summary>
 internal sealed class GrainSnapshotSource(LinkSession session) : ISnapshotSource

@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// The pause and the pin that operators have set on the pull of a replica. Safe for concurrent use.

@@ -1,9 +1,8 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>The way of commands and of reads that only the hub can answer, from a region: over the link.</summary>
 /// <param name="tokens">Null without a certificate.</param>

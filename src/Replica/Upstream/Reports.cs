@@ -1,10 +1,9 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>Reports over the link that a replica pulls by.</summary>
 /// <param name="upstream">The session with the upstream; null while there is none, and on a hub node.</param>

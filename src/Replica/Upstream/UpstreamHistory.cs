@@ -1,10 +1,9 @@
 using System.Runtime.CompilerServices;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Keeps the writes and forwarded reads of a region away from a hub that was replaced by a restore, and learns of a restore from their answers. Safe for

@@ -1,12 +1,12 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// A replica's link to its upstream: where it pulls the log from and sends writes to. Which of several it is <see cref="SourceSelector"/> says.

@@ -1,9 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>All that the changes in the answer of a watch depend on, beside the View.</summary>
 internal readonly record struct ChangeQuery(KeyspaceId Keyspace, Revision After, WatchPrefixes Prefixes, int MaxBytes, bool WithAuthors)

@@ -1,7 +1,7 @@
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Reads the changes of watches from the log. At one View, equal watches share a page, and those of one keyspace and cursor share the read

@@ -1,9 +1,9 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// A watch of this process, which keeps its place in the router, its timer and its cancellation for its whole life. With thousands of

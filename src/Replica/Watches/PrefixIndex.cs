@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// The waiting watches of one keyspace, by their prefixes. A put costs one lookup for each length that a prefix has, however many watches

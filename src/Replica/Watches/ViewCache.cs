@@ -1,6 +1,6 @@
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>Computes a value once for all callers that ask for it at the same View. Safe for concurrent use.</summary>
 /// <param name="maxBytes">Of the values of a View. Beyond it, each caller computes its own.</param>

@@ -1,9 +1,9 @@
 using System.Threading.Tasks.Sources;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>The router has found no change for a watch up to a revision, in the log of a store.</summary>
 internal readonly record struct Unchanged(StoreProgress Store, Revision Until)

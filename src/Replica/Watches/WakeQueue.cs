@@ -1,4 +1,4 @@
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Wakes many watches in batches, each behind the work that the thread pool has by then. All at once would delay other calls, and also the

@@ -1,13 +1,13 @@
 using System.Text;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Replica;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>How a node answers watches.</summary>
-public sealed record WatchHandlerOptions
+internal sealed record WatchHandlerOptions
 {
     /// <summary>Longest wait for a change. Default 3 s.</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromSeconds(3);
@@ -27,7 +27,7 @@ public sealed record WatchHandlerOptions
 /// each request says where it goes on, and the answer how far it went, so a watch can go on at any node.
 /// Only a <see cref="LocalWatch"/>, which its caller owns, stays in the router.
 /// </summary>
-public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandlerOptions options, TimeProvider time)
+internal sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandlerOptions options, TimeProvider time)
 {
     private readonly AccessGate _access = new(node);
     private long _currentAt;
@@ -143,7 +143,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return new(this, watch, permitted, node.Store.Watches, time, options.Stopping, lost, cancellation);
     }
 
-    /// <inheritdoc cref="Client.ILocalWatches.OpenForRequest"/>
+    /// <inheritdoc cref="Core.ILocalWatches.OpenForRequest"/>
     internal LocalWatch? OpenForRequest(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation)
     {
         try

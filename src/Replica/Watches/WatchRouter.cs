@@ -1,8 +1,8 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Reads each new record of the change log once, and wakes only the watches that it concerns. It runs while watches wait.

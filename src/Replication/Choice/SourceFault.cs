@@ -1,7 +1,7 @@
 namespace Quicksilver.Replication;
 
 /// <summary>Why a replica leaves a source, if there is another.</summary>
-public enum SourceFault
+internal enum SourceFault
 {
     None = 0,
 

@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Replication;
 
 /// <summary>When a replica leaves a source, and when it comes back.</summary>
-public sealed record SourceOptions
+internal sealed record SourceOptions
 {
     /// <summary>A source that was not level with the hub for longer is left for one that is further. Default 30 s.</summary>
     public TimeSpan StaleAfter { get; init; } = KnownSettings.StaleSourceAfter.Default;
@@ -38,7 +39,7 @@ public sealed record SourceOptions
 /// Which source a replica pulls from: an <see cref="EndpointSelector"/> that knows how far a source is behind the hub, and what was wrong with one.
 /// Invariant: it never leaves a source that works unless another was seen to be better.
 /// </summary>
-public sealed class SourceSelector(SourceOptions options, Random random)
+internal sealed class SourceSelector(SourceOptions options, Random random)
 {
     private readonly EndpointSelector _selector = new(
         new()

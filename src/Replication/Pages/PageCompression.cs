@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using ZstdSharp;

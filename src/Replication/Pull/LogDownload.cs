@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -7,7 +8,7 @@ namespace Quicksilver.Replication;
 /// Brings a store to exactly one revision of a source by pulling its log, from wherever the store stands. Every record is checked as
 /// in replication. For a hub member that is rebuilt: its state must be that after one Raft entry, and a page may reach beyond.
 /// </summary>
-public sealed class LogDownload(ReplicaIdentity self, NodeStore store)
+internal sealed class LogDownload(ReplicaIdentity self, NodeStore store)
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Replication;
 /// Makes the store of a node that joins the hub the same as that of a member: by a snapshot, then by what its change log has meanwhile. A store that was
 /// begun goes on by the log, and gets a new snapshot where the log does not reach back to it any more. A member that is behind takes the log alone.
 /// </summary>
-public sealed partial class MemberDownload(ReplicaIdentity self, NodeStore store, ILogger logger)
+internal sealed partial class MemberDownload(ReplicaIdentity self, NodeStore store, ILogger logger)
 {
     /// <summary>
     /// A copy is done when the last part was no longer than this, in revisions and in bytes: what the hub did meanwhile must still be in its Raft log when

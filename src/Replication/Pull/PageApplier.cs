@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -5,7 +6,7 @@ namespace Quicksilver.Replication;
 
 /// <summary>Applies pages to a replica's store: one page is one write batch and becomes one View.</summary>
 /// <param name="joins">For a node that becomes a hub member: it must know what expires.</param>
-public sealed class PageApplier(NodeStore store, bool joins = false)
+internal sealed class PageApplier(NodeStore store, bool joins = false)
 {
     private readonly ApplyBatch _batch = new(store) { IndexesExpiry = joins, WaitsForRoom = true };
 

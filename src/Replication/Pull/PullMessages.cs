@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
 
 /// <summary>What happens to a <see cref="PullStateMachine"/>. Answers carry the attempt they belong to; those of earlier ones are ignored.</summary>
-public abstract record PullEvent
+internal abstract record PullEvent
 {
     /// <param name="Node">Whom the link leads to.</param>
     /// <param name="Others">How many other sources could be tried in its place.</param>
@@ -74,7 +75,7 @@ public abstract record PullEvent
 }
 
 /// <summary>What a <see cref="PullStateMachine"/> wants done.</summary>
-public abstract record PullAction
+internal abstract record PullAction
 {
     /// <summary>Ask the source to open a session after this position.</summary>
     public sealed record Open(long Attempt, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts) : PullAction

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Replication;
 
 /// <summary>How a replica pulls.</summary>
-public sealed record PullOptions
+internal sealed record PullOptions
 {
     /// <summary>Least requests kept open at the source. Default 2: one is answered while the other is on its way.</summary>
     public int Window { get; init; } = 2;

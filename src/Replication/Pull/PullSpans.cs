@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Replication;

@@ -1,7 +1,7 @@
 namespace Quicksilver.Replication;
 
 /// <summary>What a replica is doing about its log.</summary>
-public enum PullState
+internal enum PullState
 {
     /// <summary>No link to an upstream.</summary>
     Disconnected = 0,
@@ -37,7 +37,7 @@ internal enum PauseCauses
 }
 
 /// <summary>Why a replica stopped pulling.</summary>
-public enum StopReason
+internal enum StopReason
 {
     None = 0,
 
@@ -58,7 +58,7 @@ public enum StopReason
 }
 
 /// <summary>What keeps a replica from pulling at the moment, and is tried again.</summary>
-public enum PullProblem
+internal enum PullProblem
 {
     None = 0,
 

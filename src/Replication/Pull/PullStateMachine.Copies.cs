@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
 
 /// <content>Copies of a source's state: of everything, or of keyspaces to add.</content>
-public sealed partial class PullStateMachine
+internal sealed partial class PullStateMachine
 {
     /// <summary>Keyspaces that are to be held and are not. Null where there are none.</summary>
     private sealed class Addition

@@ -1,9 +1,10 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Replication;
 
 /// <content>A source that is the wrong one, or that this replica has reason to doubt.</content>
-public sealed partial class PullStateMachine
+internal sealed partial class PullStateMachine
 {
     /// <summary>Longest way to the hub that a source may name: far beyond any tree.</summary>
     private const int MaxPath = 32;

@@ -6,7 +6,7 @@ namespace Quicksilver.Replication;
 /// A replica that applies nothing, because of an operator or its disk. It keeps its link, and asks the upstream for its
 /// position instead of pages: so it knows its lag and its route to the hub, and the upstream does not count as stale.
 /// </content>
-public sealed partial class PullStateMachine
+internal sealed partial class PullStateMachine
 {
     /// <summary>Between two questions to the upstream during a pause.</summary>
     private static readonly TimeSpan DescribePeriod = TimeSpan.FromMilliseconds(500);

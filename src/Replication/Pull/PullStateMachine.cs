@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -22,7 +23,7 @@ namespace Quicksilver.Replication;
 /// Invariant: pages are applied in the order of their request numbers, and only where a page starts right after the applied
 /// position. Everything else about a page is checked where it is applied, against the chains.
 /// </summary>
-public sealed partial class PullStateMachine(PullOptions options, Random random, NodeId self = default, Subscription? wanted = null)
+internal sealed partial class PullStateMachine(PullOptions options, Random random, NodeId self = default, Subscription? wanted = null)
 {
     // What the store has. A replica that has nothing yet belongs to no cluster, whatever a source has promised it.
     private (ClusterUuid Cluster, LogPosition Position, ChainHash Chain) _own;

@@ -8,7 +8,7 @@ namespace Quicksilver.Replication;
 /// level with its source, which is its lag. Wall clocks play no part. A replica that has heard nothing since it started does not
 /// know the time: what its disk says is from another day.
 /// </summary>
-public sealed class ReplicaLogClock(NodeStore store, TimeProvider time) : ILogClock
+internal sealed class ReplicaLogClock(NodeStore store, TimeProvider time) : ILogClock
 {
     private readonly Lock _gate = new();
     private Heard? _heard;

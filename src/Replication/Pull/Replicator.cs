@@ -1,16 +1,17 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
 
 /// <summary>Who pulls, as its source will know it.</summary>
-public sealed record ReplicaIdentity(NodeId Node, RegionName Region, string Gateway);
+internal sealed record ReplicaIdentity(NodeId Node, RegionName Region, string Gateway);
 
 /// <summary>What a replica says of its pulling.</summary>
-public sealed record ReplicationStatus(
+internal sealed record ReplicationStatus(
     PullState State, StopReason StopReason, PullProblem Problem, string? Trouble, string? Source, LogPosition? SourcePosition,
     long Sessions, long RefusedPages, long Bootstraps, long AppliedPages, long AppliedRecords,
     long ReceivedBytes);
@@ -20,7 +21,7 @@ public sealed record ReplicationStatus(
 /// from <see cref="Start"/> to <see cref="StopAsync"/>; a stop between any two steps loses nothing, because the store holds
 /// the position.
 /// </summary>
-public sealed class Replicator : IPullDriver, IAsyncDisposable
+internal sealed class Replicator : IPullDriver, IAsyncDisposable
 {
     private readonly NodeStore _store;
     private readonly PullStateMachine _machine;

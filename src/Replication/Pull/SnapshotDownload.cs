@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -7,7 +8,7 @@ namespace Quicksilver.Replication;
 /// <summary>How far a snapshot is received.</summary>
 /// <param name="ReceivedBytes">By this process.</param>
 /// <param name="EstimatedBytes">In all.</param>
-public sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long EstimatedBytes)
+internal sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long EstimatedBytes)
 {
     /// <summary>About the part that is received, 0 to 1; null if the source does not say.</summary>
     internal double? Share { get; init; }
@@ -22,7 +23,7 @@ public sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long Es
 /// Receives a snapshot of another node, block by block, aside from what the store has; installs nothing. What was received stays over
 /// failures and restarts, and the next call goes on with it where the source still holds that state.
 /// </summary>
-public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore store, ILogger logger)
+internal sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore store, ILogger logger)
 {
     /// <summary>Room that must be left: for what else a node writes meanwhile.</summary>
     private const long SpareBytes = 64L << 20;

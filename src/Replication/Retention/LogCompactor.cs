@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -9,7 +10,7 @@ namespace Quicksilver.Replication;
 /// Owns two loops, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="holds">The children that still need something.</param>
-public sealed partial class LogCompactor(
+internal sealed partial class LogCompactor(
     NodeStore store, Func<IReadOnlyCollection<RetentionHold>> holds, RetentionOptions options, TimeProvider time,
     ILogger<LogCompactor> logger) : IAsyncDisposable
 {

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Replication;
 
 /// <summary>How much of the change log a node keeps.</summary>
-public sealed record RetentionOptions
+internal sealed record RetentionOptions
 {
     internal const long OwnerMaxBytes = 2L << 30, EdgeMaxBytes = 256L << 20;
 
@@ -52,7 +52,7 @@ public sealed record RetentionOptions
 }
 
 /// <summary>A log as the policy sees it.</summary>
-public interface IRetainedLog
+internal interface IRetainedLog
 {
     /// <summary>First revision there is.</summary>
     Revision Oldest { get; }
@@ -77,7 +77,7 @@ public interface IRetainedLog
 
 /// <param name="Oldest">The first revision to keep.</param>
 /// <param name="Waiting">A child whose records are cut although it is not that far; null where there is none.</param>
-public sealed record RetentionCut(Revision Oldest, NodeId? Waiting);
+internal sealed record RetentionCut(Revision Oldest, NodeId? Waiting);
 
 /// <summary>What keeps the first record of a change log.</summary>
 internal enum RetentionReason
@@ -98,10 +98,10 @@ internal enum RetentionReason
 internal readonly record struct RetentionLimit(RetentionReason Reason, NodeId Child = default);
 
 /// <summary>A child that still needs the records from <paramref name="From"/> on.</summary>
-public readonly record struct RetentionHold(NodeId Child, Revision From);
+internal readonly record struct RetentionHold(NodeId Child, Revision From);
 
 /// <summary>Decides where the change log of a node begins. No clock, no disk: what it must know is handed in.</summary>
-public static class RetentionPolicy
+internal static class RetentionPolicy
 {
     /// <summary>What is to be cut now; null where nothing is.</summary>
     public static RetentionCut? Decide(RetentionOptions options, IRetainedLog log, IReadOnlyCollection<RetentionHold> holds) => Decide(options, log, holds, out _);

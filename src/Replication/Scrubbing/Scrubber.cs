@@ -5,7 +5,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replication;
 
 /// <summary>How everything is looked through for damage.</summary>
-public sealed record ScrubOptions
+internal sealed record ScrubOptions
 {
     /// <summary>Most bytes of rows and records a second. Default 4 MiB; 0 for never.</summary>
     public long BytesPerSecond { get; init; } = KnownSettings.ScrubBytesPerSecond.Default;
@@ -22,7 +22,7 @@ public sealed record ScrubOptions
 /// Called once for damage that was found, with whether the store was filled anew for damage since it was last seen whole; it is looked for again
 /// when the store was filled anew.
 /// </param>
-public sealed partial class Scrubber(
+internal sealed partial class Scrubber(
     NodeStore store, ScrubOptions options, Action<StorageException, bool> onDamage, TimeProvider time, ILogger<Scrubber> logger) : IAsyncDisposable
 {
     private const int StepBytes = 256 * 1024;

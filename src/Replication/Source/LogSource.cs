@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
 
 /// <summary>Limits of a source.</summary>
-public sealed record LogSourceOptions
+internal sealed record LogSourceOptions
 {
     /// <summary>Most children with an open session. Default 1,000.</summary>
     public int MaxChildren { get; init; } = 1_000;
@@ -31,7 +32,7 @@ public sealed record LogSourceOptions
 }
 
 /// <summary>A child with an open session.</summary>
-public sealed record PullChild(NodeId Node, RegionName Region, string Gateway, Revision Applied)
+internal sealed record PullChild(NodeId Node, RegionName Region, string Gateway, Revision Applied)
 {
     /// <inheritdoc cref="OpenPullRequest.SupportedFeatureLevel"/>
     internal int SupportedFeatureLevel { get; init; }
@@ -42,7 +43,7 @@ public sealed record PullChild(NodeId Node, RegionName Region, string Gateway, R
 /// in <see cref="PageStatus.SourceDamaged"/> and is never sent.
 /// </summary>
 /// <param name="upstream">The node that this one pulls from, that one's, and so on up to the hub; empty where it pulls from nobody.</param>
-public sealed class LogSource(
+internal sealed class LogSource(
     NodeId self, NodeStore store, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream = null)
     : ILogSource, IDisposable
 {

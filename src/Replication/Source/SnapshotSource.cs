@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
 
 /// <summary>Limits of a source of snapshots.</summary>
-public sealed record SnapshotSourceOptions
+internal sealed record SnapshotSourceOptions
 {
     /// <summary>Most snapshots that are sent at the same time; each holds back compaction. Default 2.</summary>
     public int MaxSessions { get; init; } = 2;
@@ -39,7 +40,7 @@ public sealed record SnapshotSourceOptions
 /// keeps a checkpoint that outlives a restart. Each question names where it goes on.
 /// </summary>
 /// <param name="termOf">Hub: the term of a Raft entry, or null where it is not known any more. Null on a replica.</param>
-public sealed class SnapshotSource(
+internal sealed class SnapshotSource(
     NodeId self, NodeStore store, Func<LogIndex, Term?>? termOf, SnapshotSourceOptions options, TimeProvider time)
     : ISnapshotSource, IDisposable
 {

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>What an applied entry did.</summary>
-public sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes, StoreProgress Progress);
+internal sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes, StoreProgress Progress);
 
 /// <summary>
 /// Applies Raft entries to the store: the place where commands become transactions, and the only one that judges them.
@@ -15,7 +15,7 @@ public sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes,
 /// throws means that this member cannot go on; the entry has had no effect then. A command that nobody can read is none of that: it has no
 /// effect on any member, or one bad command would stop them all, at each start again.
 /// </summary>
-public sealed class EntryApplier
+internal sealed class EntryApplier
 {
     /// <summary>Highest feature level this build can apply.</summary>
     public const int SupportedFeatureLevel = FeatureLevels.Supported;

@@ -1,21 +1,22 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>Names one proposal: which start of which process made it, and its number there.</summary>
-public readonly record struct ProposalId(ulong Incarnation, ulong Number);
+internal readonly record struct ProposalId(ulong Incarnation, ulong Number);
 
 /// <summary>What the leader says about an entry beside its commands.</summary>
 /// <param name="LogTime">The leader's stamp.</param>
 /// <param name="Revision">The revision that the leader's state had when it made the entry.</param>
 /// <param name="Chain">Its chain hash there. A member that computed another one must stop.</param>
-public readonly record struct EntryHeader(ProposalId Proposal, LogTime LogTime, Revision Revision, ChainHash Chain);
+internal readonly record struct EntryHeader(ProposalId Proposal, LogTime LogTime, Revision Revision, ChainHash Chain);
 
 /// <summary>
 /// Binary form of one entry of the Raft log (docs/internals/log-format.md, "Raft entries"): version, header, then the commands, each with
 /// the principal the hub knows for it. The row around it on the disk: <c>RaftRows</c> in Storage.
 /// </summary>
-public static class EntryFormat
+internal static class EntryFormat
 {
     public const byte Version = 1;
     private const int MaxCommands = 1 << 20;

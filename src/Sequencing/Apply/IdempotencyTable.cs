@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -11,7 +12,7 @@ namespace Quicksilver.Sequencing;
 /// is not older than <c>MaxAge</c> before the stamp of N. So all members answer a retry alike, however often they restarted.
 /// Apply owns it; others may <see cref="Judge"/> at any time.
 /// </summary>
-public sealed class IdempotencyTable(OperationWindow window)
+internal sealed class IdempotencyTable(OperationWindow window)
 {
     private readonly Lock _gate = new();
     private readonly IdempotencyRing _ring = new(window.MaxCount, BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));

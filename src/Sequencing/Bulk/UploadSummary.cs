@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -9,7 +10,7 @@ namespace Quicksilver.Sequencing;
 /// other clock, so all nodes lose them at one revision. Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="random">Part of the operation ids.</param>
-public sealed partial class ExpirySweeper(
+internal sealed partial class ExpirySweeper(
     NodeStore store, ISequencer sequencer, ILogClock clock, Func<ulong> random, TimeProvider time, ILogger<ExpirySweeper> logger) : IAsyncDisposable
 {
     /// <summary>How often it looks. With the time of a commit this is how late a key goes.</summary>

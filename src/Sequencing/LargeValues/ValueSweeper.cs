@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -10,7 +11,7 @@ namespace Quicksilver.Sequencing;
 /// It has <see cref="AbandonedUploads"/> deleted too. Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="random">Part of the operation ids.</param>
-public sealed partial class ValueSweeper(
+internal sealed partial class ValueSweeper(
     NodeStore store, ISequencer sequencer, ILogClock clock, Func<ulong> random, TimeProvider time, ILogger<ValueSweeper> logger) : IAsyncDisposable
 {
     /// <summary>How often it looks.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;

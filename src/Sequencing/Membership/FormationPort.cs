@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
@@ -30,6 +31,10 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
             var endpoint = options.ListenAt(options.Members.First(member => member.Node == options.Self));
             (_listener, _listening) = (new(endpoint), new());
             RaftNetwork.AcceptBoth(_listener.Server, endpoint);
+
+            // An orderly end without an answer means that the hub exists. So each accepted connection inherits a reset as its end,
+            // whether a limit runs out, the port closes or the process is killed. The asker then asks again.
+            _listener.Server.LingerState = new(enable: true, seconds: 0);
             _listener.Start();
             _answering = AnswerAsync(_listener, _listening.Token);
         }
@@ -91,34 +96,31 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         {
             while (true)
             {
-                using var client = await listener.AcceptTcpClientAsync(cancellation).ConfigureAwait(false);
+                // Not a TcpClient, whose disposal always ends the connection in order.
+                using var client = await listener.AcceptSocketAsync(cancellation).ConfigureAwait(false);
                 using var limit = new CancellationTokenSource(AskTimeout, time);
                 using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
                 try
                 {
-                    if (await PeerStream.AcceptAsync(client.Client, options.Transport, RaftNetwork.JudgeMember, LogRefused, bound.Token).ConfigureAwait(false) is not { } stream)
+                    var stream = await PeerStream.AcceptAsync(client, options.Transport, RaftNetwork.JudgeMember, LogRefused, bound.Token)
+                        .ConfigureAwait(false);
+                    if (stream is null)
                     {
                         continue;
                     }
 
                     await using var closing = stream.ConfigureAwait(false);
-                    try
+                    if (await ReadAsync(stream, bound.Token).ConfigureAwait(false) is { } asker)
                     {
-                        if (await ReadAsync(stream, bound.Token).ConfigureAwait(false) is { } asker)
-                        {
-                            formation.OnAsked(asker);
-                            await stream.WriteAsync(Message(), bound.Token).ConfigureAwait(false);
+                        formation.OnAsked(asker);
+                        await stream.WriteAsync(Message(), bound.Token).ConfigureAwait(false);
 
-                            // Not before: this member goes on to Raft when it knows all, and the asker would take it for one of an existing hub.
-                            formation.OnEmpty(asker);
-                        }
-                    }
-                    catch (OperationCanceledException)
-                    {
-                        // An end in order is what a member of an existing hub answers. One that had no time for an answer resets, and is asked again.
-                        client.Client.LingerState = new(true, 0);
-                        client.Client.Dispose();
-                        throw;
+                        // Not before: this member goes on to Raft when it knows all, and the asker would take it for one of an
+                        // existing hub.
+                        formation.OnEmpty(asker);
+
+                        // A reset could drop the answer.
+                        client.LingerState = new(enable: false, seconds: 0);
                     }
                 }
                 catch (Exception e) when (e is SocketException or IOException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))

@@ -8,7 +8,7 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>A member of the hub: its name and the endpoint of its Raft port, which stays the same over restarts.</summary>
 /// <param name="Endpoint">Where <see cref="Host"/> is set, only the port counts; the address is the wildcard then.</param>
-public sealed record HubMember(NodeId Node, IPEndPoint Endpoint)
+internal sealed record HubMember(NodeId Node, IPEndPoint Endpoint)
 {
     /// <summary>
     /// DNS name of a member whose address may change, in lower case; null for one with a fixed address. It is looked up anew for each connection.

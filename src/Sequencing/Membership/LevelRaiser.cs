@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

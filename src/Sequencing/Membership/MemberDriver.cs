@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

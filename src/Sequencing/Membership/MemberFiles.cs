@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Sequencing;
 
@@ -6,7 +6,7 @@ namespace Quicksilver.Sequencing;
 /// Lets each call in once. What would be said of a second copy is not true of the first: refused for a queue that is full, or a leadership
 /// that is gone, while the first is on its way into the log. Safe for concurrent use.
 /// </summary>
-public sealed class DuplicateFilter
+internal sealed class DuplicateFilter
 {
     /// <summary>Callers that are remembered: starts of processes of one hub.</summary>
     public const int MaxCallers = 1_024;

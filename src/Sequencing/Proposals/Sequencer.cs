@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -9,7 +10,7 @@ namespace Quicksilver.Sequencing;
 /// The thin driver of <see cref="ProposalBatcher"/>: waits for commands, hands entries to the consensus log one at a time, and
 /// expires what nobody answers. Owns one loop, from <see cref="Start"/> to <see cref="StopAsync"/>.
 /// </summary>
-public sealed partial class Sequencer : ISequencer, IAsyncDisposable
+internal sealed partial class Sequencer : ISequencer, IAsyncDisposable
 {
     private readonly IConsensusLog _log;
     private readonly NodeStore _store;

@@ -6,7 +6,7 @@ using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

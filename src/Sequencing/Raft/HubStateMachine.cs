@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>This member cannot go on by its own log and must be rebuilt. Its process ends with an exit code of its own.</summary>
-public sealed class NeedsRepairException(string message) : Exception(message)
+internal sealed class NeedsRepairException(string message) : Exception(message)
 {
     /// <summary>
     /// The Raft entry that the leader's log begins behind, if that is what the member lacks and it has no peers to copy from. It keeps its vote then, and copies

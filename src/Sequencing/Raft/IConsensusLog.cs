@@ -1,10 +1,9 @@
-using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>What became of a proposal, as far as the proposer was told.</summary>
-public enum ProposeResult
+internal enum ProposeResult
 {
     Unspecified = 0,
 
@@ -22,7 +21,7 @@ public enum ProposeResult
 /// The port behind which Raft lives: an ordered, durable log that every member applies. The real one is <see cref="RaftNode"/>;
 /// a simulator has its own. Any thread may call; one proposal at a time.
 /// </summary>
-public interface IConsensusLog
+internal interface IConsensusLog
 {
     Leadership Leadership { get; }
 

@@ -1,5 +1,5 @@
 using DotNext.Net.Cluster.Consensus.Raft;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Sequencing;
 

@@ -1,4 +1,5 @@
 using DotNext.Net.Cluster.Consensus.Raft;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

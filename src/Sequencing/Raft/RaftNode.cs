@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Sequencing;
 /// Raft over TCP with a durable log, for the life of a node. It takes no part while the member copies the state of another. Watch <see cref="Fault"/>: after it
 /// completes this member must stop.
 /// </summary>
-public sealed partial class RaftNode : IConsensusLog, IAsyncDisposable
+internal sealed partial class RaftNode : IConsensusLog, IAsyncDisposable
 {
     /// <summary>How long a leader that stops waits for its successor. It is not needed for that election, unless another member is down.</summary>
     private static readonly TimeSpan SuccessorLimit = TimeSpan.FromMilliseconds(500);

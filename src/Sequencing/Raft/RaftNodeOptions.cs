@@ -1,11 +1,12 @@
 using System.Net;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>What a Raft member needs to start.</summary>
-public sealed record RaftNodeOptions
+internal sealed record RaftNodeOptions
 {
     public required NodeId Self { get; init; }
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

@@ -1,6 +1,6 @@
 using DotNext.IO;
 using DotNext.Net.Cluster.Consensus.Raft;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Sequencing;
 

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

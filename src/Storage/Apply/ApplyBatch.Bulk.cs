@@ -1,10 +1,11 @@
 using System.IO.Hashing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <content>The changes of a bulk transaction, which are in the rows of its parts.</content>
-public sealed partial class ApplyBatch
+internal sealed partial class ApplyBatch
 {
     /// <summary>More than a row of the write batch adds to its mutation, without the index of expiries.</summary>
     private const int RowOverheadBytes = 32;

@@ -1,9 +1,10 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <content>Values in parts.</content>
-public sealed partial class ApplyBatch
+internal sealed partial class ApplyBatch
 {
     /// <summary>Hub: what is staged may refer to large values, because it was judged. A replica takes what the hub has judged.</summary>
     public bool TakesReferences { get; set; } = true;

@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <content>All rows with a prefix.</content>
-public sealed partial class ApplyBatch
+internal sealed partial class ApplyBatch
 {
     /// <summary>
     /// Rows whose key begins with a prefix, as the batch sees them; one with a large value counts as several (<see cref="Limits.PrefixRowBytes"/>).

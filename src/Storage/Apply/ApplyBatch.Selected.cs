@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <content>A replica that holds some of the keyspaces: records with gaps between them.</content>
-public sealed partial class ApplyBatch
+internal sealed partial class ApplyBatch
 {
     /// <summary>Which keyspaces the store holds.</summary>
     public Subscription Subscription => _progress.Subscription;

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Storage;
 /// stages what it decided (<see cref="Append"/>); a replica stages what it received (<see cref="AppendVerified"/>), and both
 /// go through the same code from there. For one thread. Reused from batch to batch; staging after a failed commit throws.
 /// </summary>
-public sealed partial class ApplyBatch
+internal sealed partial class ApplyBatch
 {
     /// <summary>Keyspaces whose state stays in memory between batches. Past it the memory is emptied; it fills again by use.</summary>
     internal const int MaxCachedKeyspaces = 65_536;

@@ -1,9 +1,10 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Makes the store of a hub member out of a copy of another's log.</summary>
-public static class MemberImport
+internal static class MemberImport
 {
     private const int ExpiriesPerStep = 10_000;
 

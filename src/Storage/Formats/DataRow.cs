@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -6,7 +7,7 @@ namespace Quicksilver.Storage;
 /// Binary form of a row of <c>data</c>: version, flags, revision, then expiry and metadata where the flags say so, then the
 /// value, or what refers to it, to the end (docs/internals/log-format.md, with golden files).
 /// </summary>
-public readonly ref struct DataRow
+internal readonly ref struct DataRow
 {
     public const byte Version = 1;
     private const byte HasMetadata = 1;

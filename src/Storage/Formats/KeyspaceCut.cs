@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage;
 
@@ -6,7 +6,7 @@ namespace Quicksilver.Storage;
 /// Where the log of one keyspace was cut: the last record of it that is gone, and the chain of the keyspace after that record, so that
 /// whoever stands there can still be judged and served.
 /// </summary>
-public readonly record struct KeyspaceCut(KeyspaceSequence Sequence, ChainHash Chain)
+internal readonly record struct KeyspaceCut(KeyspaceSequence Sequence, ChainHash Chain)
 {
     private const byte Version = 1;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -7,7 +8,7 @@ namespace Quicksilver.Storage;
 /// What the store keeps per keyspace beside its rows: how far its part of the log is, and its settings. One small row in
 /// <c>meta</c>, written with each batch that touches the keyspace; in memory only while it is in use.
 /// </summary>
-public sealed record KeyspaceState(
+internal sealed record KeyspaceState(
     KeyspaceId Id, KeyspaceName Name, KeyspaceSettings Settings, Revision CreatedAt, KeyspaceSequence Sequence, ChainHash Chain)
 {
     private const byte Version = 1;
@@ -54,7 +55,7 @@ public sealed record KeyspaceState(
 /// A row of the catalog (keyspace 0): key = name, value = id, then settings, then the revision of creation. It is ordinary data
 /// and so part of the change log; the rest of <see cref="KeyspaceState"/> each node derives by applying.
 /// </summary>
-public static class CatalogRow
+internal static class CatalogRow
 {
     public static byte[] Write(KeyspaceId id, KeyspaceSettings settings, Revision createdAt)
     {

@@ -1,17 +1,18 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Everything in a change-log record except its mutations and chain hashes.</summary>
 /// <param name="RequestHash">Hash of the command that made the record, to tell a retry from another request with the same operation id.</param>
-public readonly record struct RecordHeader(
+internal readonly record struct RecordHeader(
     Revision Revision, LogTime LogTime, KeyspaceId Keyspace, KeyspaceSequence Sequence, OperationId OperationId, ChainHash RequestHash);
 
 /// <summary>
 /// Binary form of a change-log record (docs/internals/log-format.md, with golden files). Records are stored and forwarded exactly as the
 /// hub wrote them, so every node computes the same chains over the same bytes.
 /// </summary>
-public static class RecordFormat
+internal static class RecordFormat
 {
     public const byte Version = 1;
 
@@ -100,7 +101,7 @@ public static class RecordFormat
 }
 
 /// <summary>A change-log record read where it lies.</summary>
-public readonly ref struct RecordView
+internal readonly ref struct RecordView
 {
     private RecordView(RecordHeader header, ReadOnlySpan<byte> principal, ReadOnlySpan<byte> overridden, ReadOnlySpan<byte> mutations, ReadOnlySpan<byte> bytes)
     {

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -6,7 +7,7 @@ namespace Quicksilver.Storage;
 /// How far a store is and what apply needs to go on. It is written in the same batch as the effects it describes: data and
 /// position are never apart.
 /// </summary>
-public sealed record StoreProgress
+internal sealed record StoreProgress
 {
     private const byte Version = 2;
 

@@ -1,5 +1,3 @@
-using Quicksilver.Model;
-
 namespace Quicksilver.Storage;
 
 /// <summary>Reads what this store wrote itself: bytes that do not fit their format are damage, not somebody's bad input.</summary>

@@ -1,5 +1,3 @@
-using Quicksilver.Model;
-
 namespace Quicksilver.Storage.Native;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using RocksDbSharp;
 

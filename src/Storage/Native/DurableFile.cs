@@ -1,9 +1,9 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Small files that are replaced whole: after a crash there is the old one or the new one.</summary>
-public static class DurableFile
+internal static class DurableFile
 {
     /// <summary>Durable on return. Throws <see cref="IOException"/>; the old one is there then, or the new one.</summary>
     public static void Replace(string path, ReadOnlySpan<byte> content)

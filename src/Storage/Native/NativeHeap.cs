@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Storage;
 
 /// <summary>The memory that the database takes from the C library.</summary>
-public static class NativeHeap
+internal static class NativeHeap
 {
     private const int MapFromBytes = 256 << 10;
 

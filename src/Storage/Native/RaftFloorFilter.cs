@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage.Native;
 

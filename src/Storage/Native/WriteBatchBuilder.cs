@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage.Native;
 

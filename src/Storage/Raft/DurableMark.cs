@@ -1,5 +1,5 @@
 using Microsoft.Win32.SafeHandles;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage;
 
@@ -6,7 +6,7 @@ namespace Quicksilver.Storage;
 /// The log and the votes of a hub member on disk. One thread at a time appends; votes may be saved beside it. Every method throws
 /// <see cref="StorageException"/>; after a failed write nothing more is written, and whether the write is on disk is not known.
 /// </summary>
-public interface IRaftLogStore : IDisposable
+internal interface IRaftLogStore : IDisposable
 {
     /// <summary>The votes as they were last saved.</summary>
     RaftVotes Votes { get; }

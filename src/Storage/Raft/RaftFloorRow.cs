@@ -1,10 +1,10 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>The entry that a hub member's Raft log begins behind, in its store.</summary>
-public static class RaftFloorRow
+internal static class RaftFloorRow
 {
     /// <summary>
     /// Hub: how far the Raft log may be cut, as it was last stored; null before the first time. Everything up to it is durable

@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Storage;
 
@@ -8,4 +8,4 @@ namespace Quicksilver.Storage;
 /// <param name="CommandId">What kind of command it holds, 0 to 2^31 - 1; null where the consensus library made it.</param>
 /// <param name="IsConfiguration">True where it holds the members of the hub.</param>
 /// <param name="Payload">What it holds, bytes.</param>
-public sealed record RaftLogEntry(LogIndex Index, Term Term, int? CommandId, bool IsConfiguration, ReadOnlyMemory<byte> Payload);
+internal sealed record RaftLogEntry(LogIndex Index, Term Term, int? CommandId, bool IsConfiguration, ReadOnlyMemory<byte> Payload);

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
@@ -10,7 +10,7 @@ namespace Quicksilver.Storage;
 /// they led to are in one sequence there, so that prefix is a state this member once had. Whether it is too short says
 /// <see cref="DurableMark"/>.
 /// </summary>
-public sealed class RaftLogStore : IRaftLogStore
+internal sealed class RaftLogStore : IRaftLogStore
 {
     /// <summary>
     /// Table files of entries, bytes; beyond it the oldest are deleted, whatever is in them. Half as much again as is ever kept of the log

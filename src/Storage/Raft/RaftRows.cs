@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -7,7 +8,7 @@ namespace Quicksilver.Storage;
 /// Makes the change log begin later. A cut is a new <see cref="StoreProgress.Oldest"/>, in one batch with what must be known about what is
 /// gone; no record is deleted by it. The room comes back file by file, when no View sees the records of a file any more.
 /// </summary>
-public static class LogTruncator
+internal static class LogTruncator
 {
     /// <summary>Records that are looked at in one step: what one write batch may hold.</summary>
     private const int CutStep = 10_000;

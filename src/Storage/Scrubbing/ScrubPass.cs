@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -10,7 +11,7 @@ namespace Quicksilver.Storage;
 /// their format and against the records that made them, where those are in the log still; records against the chains, and against the log of
 /// their keyspace. For one thread.
 /// </summary>
-public sealed class ScrubPass(NodeStore store)
+internal sealed class ScrubPass(NodeStore store)
 {
     private enum Part
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -9,7 +10,7 @@ namespace Quicksilver.Storage;
 /// (docs/internals/snapshot-format.md). For an empty store that nobody else uses, and one thread. Throws <see cref="MalformedDataException"/> where the backup is not
 /// what it says, and <see cref="StorageException"/> where the disk fails; the store is of no use then.
 /// </summary>
-public sealed class BackupInstaller : IDisposable
+internal sealed class BackupInstaller : IDisposable
 {
     private const int CommitBytes = 1 << 20;
 

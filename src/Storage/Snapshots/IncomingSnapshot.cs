@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -15,7 +16,7 @@ internal sealed record SnapshotFile(SnapshotSection Section, string Path);
 /// Crash safety: a file is finished and synced, then the file <c>state</c> that names it is replaced by a rename. Files that it does not
 /// name are deleted at the next start.
 /// </remarks>
-public sealed class IncomingSnapshot : IDisposable
+internal sealed class IncomingSnapshot : IDisposable
 {
     private const byte Version = 3;
     private const int MaxFiles = 1_000_000;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Storage;
 /// A block of a snapshot: some rows of one section in key order, with what was asked for and a hash over all of it
 /// (docs/internals/snapshot-format.md). Source and child use the same code.
 /// </summary>
-public static class SnapshotBlock
+internal static class SnapshotBlock
 {
     /// <summary>Longest key of any section: that of a row which expires.</summary>
     public const int MaxKeyBytes = SnapshotBlockReader.MaxKeyBytes;

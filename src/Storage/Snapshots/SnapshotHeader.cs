@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -12,7 +13,7 @@ namespace Quicksilver.Storage;
 /// <param name="AppliedTerm">Hub: term of the Raft entry that the state belongs to; 0 where the source does not know it.</param>
 /// <param name="EstimatedBytes">About how much room it takes; for the check of free space and for people.</param>
 /// <param name="Except">For a receiver that holds these keyspaces at that position already: they are left out, and so is the catalog. Else null.</param>
-public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term AppliedTerm, long EstimatedBytes, Subscription? Except = null)
+internal sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term AppliedTerm, long EstimatedBytes, Subscription? Except = null)
 {
     private const byte Version = 3;
 

@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Puts a snapshot in place of what a store has.</summary>
-public static class SnapshotInstaller
+internal static class SnapshotInstaller
 {
     /// <summary>What is there of a snapshot for this store, or nothing. Throws <see cref="StorageException"/> (Io).</summary>
     public static IncomingSnapshot OpenIncoming(this NodeStore store) => IncomingSnapshot.Open(store.Directory, store.Options);

@@ -1,12 +1,13 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>The keyspaces of a View that go into a snapshot of some of them; made once for the View.</summary>
-public sealed class SnapshotSelection
+internal sealed class SnapshotSelection
 {
     private readonly uint[] _ids;
     private readonly HashSet<uint> _set;

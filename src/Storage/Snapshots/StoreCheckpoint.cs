@@ -1,5 +1,5 @@
 using System.Globalization;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;

@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Lets a replica hold other keyspaces than before.</summary>
-public static class KeyspaceChanges
+internal static class KeyspaceChanges
 {
     /// <summary>
     /// Lets go of the keyspaces that are not in <paramref name="wanted"/>, at once; returns whether others have to be added

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -10,7 +11,7 @@ namespace Quicksilver.Storage;
 /// keyspaces to the next. For one caller at a time. Every record is checked before it leaves.
 /// </summary>
 /// <param name="far">With more records than this ahead, it goes by the logs of the keyspaces.</param>
-public sealed class LogSelection(Subscription subscription, long far = LogSelection.Far)
+internal sealed class LogSelection(Subscription subscription, long far = LogSelection.Far)
 {
     public const long Far = 8_192;
 

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -6,7 +7,7 @@ namespace Quicksilver.Storage;
 /// Walks the records of one keyspace at one View, in their order; each is checked against the chain of the keyspace before it is shown.
 /// Dispose it, and before its View. Everything throws <see cref="StorageException"/> (Corrupt) where something is damaged or missing.
 /// </summary>
-public ref struct ChangeCursor
+internal ref struct ChangeCursor
 {
     private readonly View _view;
     private readonly KeyspaceId _keyspace;

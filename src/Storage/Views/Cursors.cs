@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Walks rows of one keyspace at one View. Dispose it, and before its View.</summary>
-public ref struct RowCursor
+internal ref struct RowCursor
 {
     private readonly KeyspaceId _keyspace;
     private DbIterator _iterator;
@@ -80,7 +81,7 @@ public ref struct RowCursor
 }
 
 /// <summary>Walks the change log at one View. Dispose it, and before its View.</summary>
-public ref struct LogCursor
+internal ref struct LogCursor
 {
     private DbIterator _iterator;
 
@@ -123,7 +124,7 @@ public ref struct LogCursor
 }
 
 /// <summary>Walks the part of the change log that belongs to one keyspace. Dispose it, and before its View.</summary>
-public ref struct KeyspaceLogCursor
+internal ref struct KeyspaceLogCursor
 {
     private readonly KeyspaceId _keyspace;
     private DbIterator _iterator;

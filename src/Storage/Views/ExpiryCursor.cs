@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
 /// <summary>Finds what expires. Only a hub member has it.</summary>
-public static class ExpiryCursor
+internal static class ExpiryCursor
 {
     /// <summary>
     /// What was to expire at or before <paramref name="until"/>, the oldest first, at most <paramref name="count"/>. The key may have another revision by now. Throws <see cref="StorageException"/>.

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Storage;
 /// Reads a handful of keys of one View in one native call, measured a quarter faster per key than one by one. Use: rent, add up
 /// to <see cref="Capacity"/> keys, execute, look at the rows, dispose. For one thread, without awaiting in between.
 /// </summary>
-public sealed unsafe class MultiGet : IDisposable
+internal sealed unsafe class MultiGet : IDisposable
 {
     /// <summary>Most keys of one execution.</summary>
     public const int Capacity = 64;

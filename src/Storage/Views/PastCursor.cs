@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
@@ -6,7 +7,7 @@ namespace Quicksilver.Storage;
 /// Walks the records of one keyspace at one View against their order, the newest first; each is checked against the chain of the keyspace before it is
 /// shown. Dispose it, and before its View. Everything throws <see cref="StorageException"/> (Corrupt) where something is damaged or missing.
 /// </summary>
-public ref struct PastCursor
+internal ref struct PastCursor
 {
     private const int NearRevisions = 8;
 

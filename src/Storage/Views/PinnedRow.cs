@@ -3,7 +3,7 @@ using Quicksilver.Storage.Native;
 namespace Quicksilver.Storage;
 
 /// <summary>A row as RocksDB or the row cache holds it. Dispose it as soon as its bytes were used.</summary>
-public ref struct PinnedRow
+internal ref struct PinnedRow
 {
     private readonly CachedRow _cached;
     private Pinned _pinned;

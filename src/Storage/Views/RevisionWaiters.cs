@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Storage;
 
 /// <summary>How a wait for a revision ended.</summary>
-public enum WaitResult
+internal enum WaitResult
 {
     Unspecified = 0,
 
@@ -20,7 +20,7 @@ public enum WaitResult
 /// <summary>
 /// A room in which reads, or long polls, wait for a revision. Bounded: beyond its capacity nobody is let in.
 /// </summary>
-public sealed class RevisionWaiters(int capacity)
+internal sealed class RevisionWaiters(int capacity)
 {
     private readonly Lock _gate = new();
     private readonly PriorityQueue<TaskCompletionSource<WaitResult>, long> _waiting = new();

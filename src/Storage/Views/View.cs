@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -8,7 +9,7 @@ namespace Quicksilver.Storage;
 /// The state at exactly one position, immutable, readable from any thread. Every get, multi-get and scan page uses one View, so
 /// it can never mix two revisions. Reference-counted: whoever acquires one disposes it, soon, because it holds back compaction.
 /// </summary>
-public sealed class View : IDisposable
+internal sealed class View : IDisposable
 {
     private readonly Database _database;
     private readonly IntPtr _snapshot;
@@ -34,7 +35,7 @@ public sealed class View : IDisposable
     internal Database Database => _database;
 
     /// <summary>Null until <see cref="RolloutPolicies"/> has read it. Each lookup of a name needs it.</summary>
-    internal Policies.RolloutPolicy? Rollouts { get; set; }
+    internal Model.RolloutPolicy? Rollouts { get; set; }
 
     internal TimeCorrections Corrections => RolloutPolicies.In(this).Corrections;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Cli.Import;
 

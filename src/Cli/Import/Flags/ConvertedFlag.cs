@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Flags;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Cli.Import;
 

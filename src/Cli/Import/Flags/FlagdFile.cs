@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Quicksilver.Flags;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.FeatureManagement;
 using Scalar = System.Text.Json.Nodes.JsonValue;
 
 namespace Quicksilver.Cli.Import;

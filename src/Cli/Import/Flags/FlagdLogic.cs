@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Scalar = System.Text.Json.Nodes.JsonValue;
 
 namespace Quicksilver.Cli.Import;

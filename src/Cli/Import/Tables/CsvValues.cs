@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

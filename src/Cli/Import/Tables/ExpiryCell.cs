@@ -1,6 +1,6 @@
 using System.Globalization;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

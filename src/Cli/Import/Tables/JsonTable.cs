@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;

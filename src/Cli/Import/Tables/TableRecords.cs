@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
 

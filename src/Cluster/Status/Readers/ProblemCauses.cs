@@ -1,8 +1,8 @@
 using System.IO.Hashing;
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Numbers by which the same problem is recognized in other instances, and at other nodes.</summary>
 internal static class ProblemCauses

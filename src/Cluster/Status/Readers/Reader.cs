@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 internal enum ReaderHealth
 {

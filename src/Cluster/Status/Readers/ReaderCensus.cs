@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>A running or silent instance that reads a keyspace.</summary>
 /// <param name="Principal">Empty without credentials.</param>

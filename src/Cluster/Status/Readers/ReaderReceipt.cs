@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The change of one copy that a receipt waits for.</summary>
 /// <param name="WrittenAt">By the clock of the receipt's owner.</param>

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The <see cref="ShardCensus"/> of one region, as <c>qs verify</c> shows it.</summary>
 /// <param name="Wanted">Copies that each shard should have.</param>

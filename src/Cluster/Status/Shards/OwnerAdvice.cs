@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Names the owners that do not respond, each with a command that the region would accept as it is now.</summary>
 internal static class OwnerAdvice

@@ -1,7 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>The copies of the shards of one region, by what its running nodes report.</summary>
 /// <param name="Newest">Of the node that has applied the most: its table counts.</param>

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cluster;
 
 /// <summary>Shards as scripts and pages read them. Each method writes fields into an object that the caller has begun.</summary>
 internal static class ShardJson

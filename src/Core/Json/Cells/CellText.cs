@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The forms of a cell that do not depend on a <see cref="CellType"/>: null, JSON and arrays.</summary>
 internal static partial class CellText

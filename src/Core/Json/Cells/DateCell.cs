@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads dates that start with the year, for a DateTime, a DateTimeOffset or a DateOnly.</summary>
 internal sealed partial class DateCell(Type type, string example) : CellType(example)

@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads a member of an enum by its name or number. Names match as those of properties do.</summary>
 internal sealed partial class EnumCell : CellType

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads numbers whose decimal mark is a point. It only moves digits, so the serializer checks the range.</summary>
 internal sealed partial class NumberCell(Type type, bool isInteger, JsonNumberHandling handling)

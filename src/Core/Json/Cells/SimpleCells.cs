@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 internal sealed class BooleanCell() : CellType("true, f or 1")
 {

@@ -3,16 +3,17 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads a time of day.</summary>
 internal sealed partial class TimeCell() : CellType("08:30:00")
 {
     private static readonly string[] s_formats = ["H:mm:ss.FFFFFFF", "H:mm", "h:mm:ss.FFFFFFF tt", "h:mm tt"];
 
-    /// <summary>Drops digits below 100 ns, as the serializer does for a DateTime.</summary>
+    /// <summary>Drops digits below 100 ns, as the serializer does for a DateTime. .NET 11 would read the end of a day as its start.</summary>
     public static TimeOnly? Parse(string text) =>
-        TimeOnly.TryParseExact(ExcessDigits().Replace(text, ""), s_formats, CultureInfo.InvariantCulture, default, out var time)
+        !text.StartsWith("24:", StringComparison.Ordinal)
+        && TimeOnly.TryParseExact(ExcessDigits().Replace(text, ""), s_formats, CultureInfo.InvariantCulture, default, out var time)
             ? time
             : null;
 

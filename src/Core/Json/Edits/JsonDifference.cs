@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Compares the values of one edit by the JSON that the serializer writes for them. Their own equality is of no use,

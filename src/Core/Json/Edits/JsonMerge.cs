@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Applies the difference between two JSON forms of a typed value to the stored JSON, which may have more than the type.</summary>
 internal static class JsonMerge

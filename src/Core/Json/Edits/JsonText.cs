@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Converts between JSON trees and their stored text.</summary>
 internal static class JsonText

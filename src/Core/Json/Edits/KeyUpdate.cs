@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads a key, and writes its new value if the key has not changed since. After a conflict it starts again.</summary>
 internal static class KeyUpdate

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Finds out which item of a list each item of its edited form has come from. It does not guess by positions.</summary>
 internal static class ListOrigins

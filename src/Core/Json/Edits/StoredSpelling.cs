@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Gives new JSON the names that the stored JSON beside it has, because other programs may rely on them.</summary>
 internal static class StoredSpelling

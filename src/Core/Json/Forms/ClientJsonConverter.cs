@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Client;
 

@@ -1,6 +1,6 @@
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Gives Newtonsoft.Json the forms of <see cref="ClientJsonConverter"/>.</summary>
 internal sealed class ClientNewtonsoftConverter : NewtonsoftConverter

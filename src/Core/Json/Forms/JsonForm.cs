@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The JSON of one type, which System.Text.Json and Newtonsoft.Json share.</summary>
 internal interface IJsonForm

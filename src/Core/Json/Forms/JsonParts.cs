@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The parts of which the JSON of public types is made. A reader throws <see cref="FormatException"/> for other JSON.</summary>
 internal static class JsonParts

@@ -3,8 +3,9 @@ using System.Text.Json.Nodes;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
 using Newtonsoft.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Gives Newtonsoft.Json, and so the default storage of grains, the JSON that System.Text.Json has.</summary>
 internal class NewtonsoftConverter : JsonConverter

@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Globalization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Converts a key, name or position from and to text: for the keys of a dictionary in Newtonsoft.Json, and for binders.</summary>
 internal sealed class TextConverter(Type type) : TypeConverter

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Explains an error of the serializer by the type: which property it concerns, and what that property needs. The

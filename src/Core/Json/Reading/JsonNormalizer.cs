@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Rewrites the names and cells of a stored value into those that the serializer expects for a type. What it does not

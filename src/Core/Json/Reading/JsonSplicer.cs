@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Replaces ranges of a text, from its start to its end. It copies nothing until the first replacement.</summary>
 internal ref struct JsonSplicer(ReadOnlySpan<byte> source)

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Recognises the commonest value that needs no rewriting, faster than a JSON reader: a flat object without

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds the properties that no row of a table fills. It keeps nothing for each row: a property counts as unfilled once

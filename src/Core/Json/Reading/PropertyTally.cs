@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json.Serialization;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The part of a <see cref="PropertyCensus"/> for one type. Rows are numbered from 1 as they are read.</summary>
 internal sealed class PropertyTally(ObjectShape shape)

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Reads and writes stored values as one type, for tables and all typed calls. Thread-safe.</summary>
 internal sealed class TypedJson<T>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// What the serializer expects at one place of a JSON value. At most one of <see cref="Cell"/>, <see cref="Members"/>,

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The properties of a type, and the stored names that stand for them. Thread-safe once it is built.</summary>
 internal sealed class ObjectShape(Type type)

@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>A property of an <see cref="ObjectShape"/>.</summary>
 /// <param name="offset">Its place among the properties of its object.</param>

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Derives shapes from the contracts of System.Text.Json, which come from reflection or from generated code.</summary>
 internal sealed class ShapeBuilder(JsonSerializerOptions options)

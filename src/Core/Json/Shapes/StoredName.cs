@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>How well a stored name fits a property. The best fit wins.</summary>
 internal enum NameFit

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Reads public members of ASP.NET Core by reflection, because the packages also run without that framework.</summary>
 /// <remarks>Each type and member is named by a constant in one expression, which makes the trimmer and the AOT compiler keep it.</remarks>

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Turns a getter that reflection has found into a delegate that is quick enough to be called for each request.</summary>
 internal static class BoundGetter

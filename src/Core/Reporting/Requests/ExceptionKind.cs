@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Names an exception by its type and by the method that it came from, as in "FormatException in Shop.Cart.Add".</summary>
 /// <remarks>Invariant: a name comes from the code of the application, never from a message or a value.</remarks>

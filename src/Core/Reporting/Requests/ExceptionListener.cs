@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Keeps a sample of the exceptions that the runtime raises, whoever catches them. The thread that throws only stores a reference. The

@@ -1,6 +1,6 @@
 using System.Diagnostics.Tracing;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A gRPC call that fails has the HTTP status 200, so only an event tells its outcome.</summary>
 internal sealed class GrpcFailureListener(AsyncLocal<OpenRequest?> current) : EventListener

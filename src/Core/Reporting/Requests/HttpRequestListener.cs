@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Starts and ends the HTTP requests of a host, as the metrics of ASP.NET Core record them.</summary>
 internal sealed class HttpRequestListener(RequestCounter counter, AsyncLocal<OpenRequest?> current)

@@ -4,7 +4,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// A filter of SignalR's hubs that counts their calls for a <see cref="ReportingHost"/>. It is a proxy, because the packages do not depend

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>A request that has begun.</summary>
 internal sealed class OpenRequest(long began)

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Counts the requests of one instance by operation. Any thread may count, and one thread at a time may read.</summary>
 /// <param name="random">Chooses the operations that a report has room for.</param>

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Gives a <see cref="RequestCounter"/> the requests of one host, from what its frameworks publish. While nothing listens, they do not

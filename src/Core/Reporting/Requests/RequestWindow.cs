@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The requests that an instance has answered, and how many of them have failed.</summary>
 /// <param name="Total">Since the instance began to count.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Learns how long the answers of one operation take, and so from when on a request is too slow. Any thread may add a duration, and one

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Unlike other harm, it does not show again by itself. So it is remembered until an instance starts with the change.</summary>
 /// <param name="At">A log time in milliseconds.</param>

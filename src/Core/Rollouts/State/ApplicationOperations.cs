@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Requests of one route, gRPC method or grain method.</summary>
 [GenerateSerializer, Immutable, Alias("qs.OperationCount")]

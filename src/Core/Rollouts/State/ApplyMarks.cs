@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The metadata by which <c>qs apply</c> knows its keys. It means nothing to readers, so a new mark is not a change.</summary>
 internal static class ApplyMarks

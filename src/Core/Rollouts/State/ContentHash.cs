@@ -1,6 +1,6 @@
 using System.IO.Hashing;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Equal for rows that mean the same to readers.</summary>
 internal static class ContentHash

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The exceptions of an application before its ring got a change.</summary>
 /// <param name="Reports">How many reports could have named an exception.</param>

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>The facts behind <see cref="RolloutState.Reason"/>. Failed requests are in <see cref="RolloutState.Operations"/>.</summary>
 /// <param name="Ring">The last ring that had the change, from 1; 0 if none had it.</param>

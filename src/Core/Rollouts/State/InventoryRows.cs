@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// The hidden rows in which <c>qs apply</c> lists what an owner has applied below a prefix (docs/internals/design/apply.md). Nodes do

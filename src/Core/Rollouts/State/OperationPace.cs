@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>How many answers of each kind an operation gets in a minute. An earlier burst raises none of these figures.</summary>
 [GenerateSerializer, Immutable, Alias("qs.OperationPace")]

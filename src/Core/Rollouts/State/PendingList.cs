@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.IO.Hashing;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Identifies the pending keys that a person has seen. Its size does not depend on their number, and it reveals no value.</summary>
 /// <param name="Count">The number of keys, including those of which only the time to live is pending.</param>

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <param name="Hash">Of the content that the change gave it, shortened.</param>
 internal sealed record RejectedKey(byte[] Key, int Hash)

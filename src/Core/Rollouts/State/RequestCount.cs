@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Requests that instances have had, and how many of them have failed, got a client error, or were redirected.</summary>
 [GenerateSerializer, Immutable, Alias("qs.RequestCount")]

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>What writers have done to a key of a change since its rollout started.</summary>
 internal enum RewriteKind

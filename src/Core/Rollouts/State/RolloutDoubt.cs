@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Stored by name, and ordered by severity. A node cannot read a state with a name that it does not know.</summary>
 internal enum DoubtKind

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>The keyspaces and rows that belong to a staged keyspace.</summary>
 internal static class RolloutNames

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Core;
 
 /// <summary>Stored by name: names are only added.</summary>
 internal enum OrderKind

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core;
 
 /// <summary>A key whose latest change a reader has applied, but has not put to use.</summary>
 /// <param name="Key">The whole key, as text.</param>

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>Lets a client with a session of its own use a connection that something else owns. Such a client needs no disposal.</summary>
 internal sealed class BorrowedLink(Func<LinkSession?> find) : ILink

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>How far a table is.</summary>
 /// <param name="Cursor">Its rows are valid here. The default before the first load.</param>

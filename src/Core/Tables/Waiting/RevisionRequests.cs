@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Asks a node how far the rows of a table are valid, because a watch hears only seconds later of revisions that change none of them.

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Measures the time since the snapshot of an embedded replica has last made progress. Only a snapshot that gets further than all

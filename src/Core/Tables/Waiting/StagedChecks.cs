@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>
 /// Checks the revisions that callers wait for at a table of a staged keyspace. Invariant: one check runs at a time, and all callers

@@ -1,6 +1,7 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The nodes that are asked for the waiters of a table.</summary>
 internal static class TableNodes

@@ -1,7 +1,8 @@
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Core;
 
 /// <summary>The calls of <see cref="ITable{T}.WaitForAsync"/> that cannot return at once. Safe for concurrent use.</summary>
 internal sealed class TableWaiter

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>Changes of who has a flag, and when. Invariant: a filter that is added never turns the flag on for anybody.</summary>
 internal static class FilterEdits

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>A change of a flag, which leaves all other fields as they are. <see cref="FlagEditor"/> applies it.</summary>
 internal abstract record FlagEdit

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>The outcome of edits: the value to store, and the flag that it is.</summary>
 internal sealed record EditedFlag(string Text, Flag Flag);

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>The percentiles <c>[From, To)</c> of the users.</summary>
 internal sealed record PercentRange(double From, double To);

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Writes a form into a flag. Invariant: a part that the person did not change stays as it was, with all that a form cannot show.

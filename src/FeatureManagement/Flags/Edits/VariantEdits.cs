@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>Changes of variants, and of who gets them.</summary>
 internal static class VariantEdits

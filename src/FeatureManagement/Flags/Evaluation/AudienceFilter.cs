@@ -1,7 +1,7 @@
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// The targeting of stored flags, for an evaluation with a context. The library's filter selects the users; this one adds what happens

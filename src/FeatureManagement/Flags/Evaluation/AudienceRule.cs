@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.FeatureManagement.FeatureFilters;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>The parameters of a targeting filter.</summary>
 /// <param name="Seed">What is hashed with the user for a percentage.</param>

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.FeatureManagement;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Percentages by an attribute. The library's context has only a user and groups, so the attribute travels in a computed group,

@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>A clock that stands still, to evaluate a flag at another time than now.</summary>
 internal sealed class FixedTime(DateTimeOffset now) : TimeProvider

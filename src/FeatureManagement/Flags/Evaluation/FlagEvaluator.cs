@@ -1,7 +1,7 @@
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>Evaluates a flag outside of an application, with the library and the filters that the package registers.</summary>
 internal static class FlagEvaluator

@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>What a flag is for one user.</summary>
 internal sealed record FlagResult(string Name)

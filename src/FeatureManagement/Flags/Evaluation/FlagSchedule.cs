@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>The time windows of a flag, by which it changes in all regions at once, whatever a rollout has tested.</summary>
 internal static class FlagSchedule

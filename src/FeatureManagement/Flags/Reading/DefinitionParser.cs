@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.FeatureManagement;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Lets the library parse a flag, from a configuration of this flag alone: in a shared one, arrays merge by index and each change parses all flags.

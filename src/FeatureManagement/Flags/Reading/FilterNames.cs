@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 internal enum FilterKind
 {

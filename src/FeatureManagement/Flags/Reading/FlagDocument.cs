@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// The stored form of a flag: an object of Microsoft's FeatureFlag v2 schema, or <c>on</c>, <c>off</c>, <c>true</c> or <c>false</c>.

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Marks a flag that Microsoft's library alone would give to the wrong callers, and names the attributes by which it draws. It is stored

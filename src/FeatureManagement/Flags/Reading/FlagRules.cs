@@ -2,7 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>One filter of a flag.</summary>
 /// <param name="Settings">For a built-in filter, its bound parameters: an <see cref="AudienceRule"/> or the settings of the library.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>Recognizes a JSON object that is not a flag. The library would read any object as a flag that is off.</summary>
 internal static class ForeignObject

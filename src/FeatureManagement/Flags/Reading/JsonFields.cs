@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Access to the fields of a flag. Reading treats a field of another type as absent. Changing throws <see cref="InvalidFlagException"/> for it.

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Primitives;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>A number or a boolean. Only segments from flagd tell it from the same text.</summary>
 /// <param name="MayBeText">True if a person has typed it, and so could not give it a type.</param>

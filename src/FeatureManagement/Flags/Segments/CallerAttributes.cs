@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>What segments know of one caller. It parses a value once for all constraints in a row. For one thread.</summary>
 /// <param name="values">By their names, which are case-sensitive. See <see cref="AttributeValues"/>.</param>

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>One condition on an attribute of a caller, with the fields and operators of Unleash. <see cref="Segment"/> checks it.</summary>
 /// <param name="ContextName">The attribute.</param>

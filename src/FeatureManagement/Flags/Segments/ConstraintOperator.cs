@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>How the values of a constraint and the attribute are read.</summary>
 internal enum AttributeKind

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>A checked <see cref="Constraint"/>. Safe for concurrent use.</summary>
 internal sealed class ConstraintRule

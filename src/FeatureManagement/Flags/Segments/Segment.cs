@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// A computed group. A caller who meets all constraints of the key <c>segments/NAME</c> is in the group of that name, which flags target as

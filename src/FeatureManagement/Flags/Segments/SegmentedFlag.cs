@@ -1,4 +1,4 @@
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>For whom a flag is evaluated outside of an application.</summary>
 internal sealed record FlagUser(string? Name, IReadOnlyList<string> Groups, IReadOnlyDictionary<string, object?>? Attributes = null)

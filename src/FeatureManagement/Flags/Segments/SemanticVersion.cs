@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// A version with the precedence of Semantic Versioning 2.0.0, section 11. It is not taken from a library, because that dependency

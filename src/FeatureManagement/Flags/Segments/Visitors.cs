@@ -1,6 +1,6 @@
 using Microsoft.FeatureManagement;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Callers without a user and without groups get no variant by percentage. Segments give such a caller a context, in which the library

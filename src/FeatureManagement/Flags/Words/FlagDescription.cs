@@ -1,7 +1,7 @@
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>Who has a flag, in sentences for a person who knows no JSON.</summary>
 /// <param name="State"><c>on</c>, <c>off</c>, <c>invalid</c> or <c>segment</c>: the switch, whatever the filters select.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>
 /// Finds what is valid in a flag, but probably not what was meant. A warning names fields, filters and variants, and no other

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.FeatureManagement;
 
-namespace Quicksilver.Flags;
+namespace Quicksilver.FeatureManagement;
 
 /// <summary>The parts of a flag as phrases.</summary>
 internal static class FlagWords

@@ -1,9 +1,11 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>The rules for seeing and changing the cluster. <see cref="Policies.AdminRights"/> names the rights of each operation.</summary>
+/// <summary>The rules for seeing and changing the cluster. <see cref="Model.AdminRights"/> names the rights of each operation.</summary>
 internal sealed class ClusterRules(AdminArguments arguments)
 {
     private static readonly Refusal s_invalidName = new("use a name that no node can have");

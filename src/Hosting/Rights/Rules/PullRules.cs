@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Replica;
 using Quicksilver.Replication;
 

@@ -1,7 +1,7 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;

@@ -1,6 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Hosting;
 

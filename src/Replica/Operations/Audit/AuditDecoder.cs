@@ -2,11 +2,11 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>The settings <c>Audit</c>.</summary>
 internal sealed record AuditOptions(Subscription Keyspaces, Subscription Values, int LinesPerSecond);

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Quicksilver.Model;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>One line of the audit trail. docs/reference/logs-and-traces.md describes its fields.</summary>
 /// <param name="Part">The end of its id: the number of a change within its revision, or a word.</param>

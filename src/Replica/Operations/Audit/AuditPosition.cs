@@ -3,7 +3,7 @@ using System.Text;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>How far the audit trail is, and its file (docs/internals/log-format.md).</summary>
 /// <param name="Done">All lines up to and including this revision are logged.</param>

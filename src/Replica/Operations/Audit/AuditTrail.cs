@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>
 /// Logs each change of a hub member's change log, for the operator's log system to keep (docs/internals/design/audit-trail.md).

@@ -1,4 +1,4 @@
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Replica;
 
 /// <summary>How far the output of a logger is. A logger drops lines if its reader stalls, so the audit trail waits for the reader itself.</summary>
 internal interface ILogBacklog

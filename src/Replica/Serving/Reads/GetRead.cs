@@ -1,6 +1,5 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
-using Quicksilver.Model;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;

@@ -1,5 +1,4 @@
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

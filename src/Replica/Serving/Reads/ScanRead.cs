@@ -1,5 +1,6 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

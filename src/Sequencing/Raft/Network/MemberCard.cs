@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -30,7 +31,7 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
 
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
-    /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member that still forms the hub closes the connection without an error.</summary>
+    /// <summary>It begins like the question of <see cref="FormationPort"/>. A member that still forms the hub does not answer.</summary>
     public static ReadOnlySpan<byte> Question => "QSFORM1\n\u0002"u8;
 
     /// <summary>The card of this member; null if it has no gateway.</summary>

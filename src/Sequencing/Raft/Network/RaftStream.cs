@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Connections;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Sequencing;
 

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using DotNext.IO.Log;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

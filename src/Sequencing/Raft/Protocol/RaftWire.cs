@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

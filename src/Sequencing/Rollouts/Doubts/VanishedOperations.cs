@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 using static Quicksilver.Sequencing.BakeTimes;
 
 namespace Quicksilver.Sequencing;
