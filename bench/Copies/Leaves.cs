@@ -1,6 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Hosting;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Replication;

@@ -3,6 +3,7 @@ using System.Globalization;
 using HdrHistogram;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Testing;

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Peers;
@@ -22,7 +23,7 @@ internal sealed class PeerCertificate
 
     public string KeyFile => Path.Combine(_directory, $"{Name}.key");
 
-    public string AuthorityFile => Path.Combine(_directory, CertificateAuthority.CertificateFile);
+    public string AuthorityFile => Path.Combine(_directory, CertificateFiles.AuthorityFile);
 
     /// <summary>Issues a client certificate by the same authority.</summary>
     public (string File, string CommonName) IssueClient(string name, TimeProvider time)

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Load;
 using Quicksilver.Local;
 using Quicksilver.Model;
@@ -34,7 +36,7 @@ internal sealed class QuicksilverPeer(string executable, string? variant, TimePr
 
         await _cluster.ReadyAsync(_cluster.Hubs, TimeSpan.FromSeconds(60), stop);
         var inspector = new ClusterInspector([.. _cluster.Layout.Nodes.Select(node => node.Gateway)], time, NullLoggerFactory.Instance) { Certificate = Certificate };
-        var leader = (await inspector.StatusAsync(stop)).Nodes.First(node => node.RaftRole == Contracts.RaftRole.Leader).Node.Value;
+        var leader = (await inspector.StatusAsync(stop)).Nodes.First(node => node.RaftRole == Quicksilver.Client.RaftRole.Leader).Node.Value;
         _clients.AddRange(_cluster.Layout.Nodes.Where(node => variant == "any" || node.Node == leader).Select(node => Connect(node.Gateway)));
         await _clients[0].Catalog.CreateAsync(Keyspace, cancellation: stop);
     }

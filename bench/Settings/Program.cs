@@ -6,7 +6,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 

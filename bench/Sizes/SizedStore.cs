@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Storage.Native;

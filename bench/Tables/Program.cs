@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using StackExchange.Redis;
 

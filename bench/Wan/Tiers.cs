@@ -5,6 +5,7 @@ using System.Text;
 using HdrHistogram;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -239,7 +240,7 @@ internal sealed class Tiers : IAsyncDisposable
         if (own is not null)
         {
             var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            trust.CustomTrustStore.ImportFromPemFile(Path.Combine(_cluster.Certificates, CertificateAuthority.CertificateFile));
+            trust.CustomTrustStore.ImportFromPemFile(Path.Combine(_cluster.Certificates, CertificateFiles.AuthorityFile));
             handler.SslOptions = new()
             {
                 ClientCertificates = [own], CertificateChainPolicy = trust,

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
@@ -9,30 +10,28 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed class ArrowTests
 {
-    /// <summary>Project -> the projects it may use beside Common. Everything else is an arrow that points the wrong way.</summary>
+    /// <summary>The projects directly below each project. It may also use what lies below those.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
-        ["Common"] = [],
-        ["Configuration"] = [],
-        ["Flags"] = [],
-        ["FeatureManagement"] = ["Configuration", "Flags"],
-        ["Model"] = [],
-        ["Contracts"] = ["Model"],
-        ["Policies"] = ["Model"],
-        ["Storage"] = ["Policies", "Model"],
-        ["Sequencing"] = ["Storage", "Policies", "Model"],
-        ["Replication"] = ["Storage", "Model"],
-        ["Client"] = ["Contracts", "Model"],
-        ["Api"] = ["Client", "Contracts", "Flags", "Policies", "Model"],
-        ["Dashboard"] = ["Api", "Client", "Contracts", "Flags", "Policies", "Model"],
-        ["Replica"] = ["Client", "Contracts", "Storage", "Replication", "Policies", "Model"],
-        ["Grains"] = ["Replica", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
-        ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
-        ["Cli"] = ["Client", "Contracts", "Api", "Dashboard", "Flags", "Policies", "Model"],
-        ["Operator"] = ["Cli", "Client", "Contracts", "Model"],
+        ["Core"] = [],
+        ["Configuration"] = ["Core"],
+        ["FeatureManagement"] = ["Configuration"],
+        ["Client"] = ["Core"],
+        ["Aspire"] = ["Core"],
+        ["Model"] = ["Core"],
+        ["Storage"] = ["Model"],
+        ["Sequencing"] = ["Storage"],
+        ["Replication"] = ["Storage"],
+        ["Cluster"] = ["Client", "Model"],
+        ["Api"] = ["Cluster", "FeatureManagement"],
+        ["Dashboard"] = ["Api"],
+        ["Cli"] = ["Dashboard"],
+        ["Operator"] = ["Cli"],
+        ["Replica"] = ["Cluster", "Replication"],
+        ["Grains"] = ["Replica", "Sequencing"],
+        ["Hosting"] = ["Grains", "Dashboard"],
         ["Silo"] = ["Hosting"],
-        ["Aspire"] = [],
-        ["TestServer"] = ["Hosting", "Client", "Contracts", "Sequencing", "Model"],
+        ["TestServer"] = ["Hosting"],
     };
 
     /// <summary>Package assemblies that only these projects may use.</summary>
@@ -42,42 +41,50 @@ public sealed class ArrowTests
         ["DotNext"] = ["Sequencing"],
         ["KubernetesClient"] = ["Operator"],
         ["Orleans.Runtime"] = ["Grains", "Hosting"],
-        ["Orleans.Core"] = ["Contracts", "Client", "Replica", "Grains", "Hosting", "Cli", "Silo"],
+        ["Orleans.Core"] = ["Client", "Cluster", "Replica", "Grains", "Hosting", "Cli", "Silo"],
     };
 
     public static TheoryData<string> Projects => [.. Arrows.Keys];
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_project_refers_only_to_those_below_it(string project)
+    public void A_project_refers_only_to_those_below_it(string project) => Assert.Empty(UsedBy(project).Except(Below(project)));
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Internals_are_open_only_to_projects_above_that_use_the_project(string project)
     {
-        var referred = Load(project).GetReferencedAssemblies()
-            .Select(reference => reference.Name!)
-            .Where(name => name.StartsWith("Quicksilver.Orleans.", StringComparison.Ordinal))
-            .Select(name => name["Quicksilver.Orleans.".Length..]);
-        Assert.Empty(referred.Except([.. Arrows[project], "Common"]));
+        var friends = Load(project).GetCustomAttributes<InternalsVisibleToAttribute>().Select(friend => friend.AssemblyName).ToHashSet();
+        Assert.DoesNotContain(Arrows.Keys, other => friends.Contains(AssemblyOf(other)) && !UsedBy(other).Contains(project));
     }
 
-    /// <summary>The list has the older files. Only remove lines from it.</summary>
-    [Fact]
-    public void A_new_file_is_not_in_the_namespace_of_a_higher_project()
+    /// <summary>A public type keeps the namespace that the manual shows.</summary>
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void An_internal_type_has_the_namespace_of_its_project(string project)
     {
+        var own = project == "TestServer" ? "Testing" : project;
         var misplaced =
-            from project in Arrows.Keys
-            where project != "Common" // It shares the namespace of Model.
             from file in Directory.EnumerateFiles(Repository.PathOf("src", project), "*.cs", SearchOption.AllDirectories)
-            let owner = Regex.Match(File.ReadAllText(file), @"^namespace Quicksilver\.(\w+)", RegexOptions.Multiline).Groups[1].Value
-            where Arrows.TryGetValue(owner, out var below) && below.Contains(project)
-            select Path.GetRelativePath(Repository.Root, file).Replace('\\', '/');
-        Assert.Empty(misplaced.Except(File.ReadAllLines(Repository.PathOf("tests", "Architecture.Tests", "higher-namespaces.txt"))));
+            where Path.GetFileName(Path.GetDirectoryName(file)) != "Net8" // It has types that later versions of .NET have.
+            let text = File.ReadAllText(file)
+            where Regex.IsMatch(text, "^internal ", RegexOptions.Multiline)
+            where !Regex.IsMatch(text, $@"^namespace Quicksilver\.{own}[.;]", RegexOptions.Multiline)
+            select Path.GetRelativePath(Repository.Root, file);
+        Assert.Empty(misplaced);
     }
 
+    /// <summary>The packages have a list of their public API, which an analyzer checks.</summary>
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void A_project_without_a_list_of_its_API_has_no_public_type(string project) => Assert.True(
+        File.Exists(Repository.PathOf("src", project, "PublicAPI.Shipped.txt"))
+        || Load(project).GetExportedTypes().All(type => type.Namespace?.StartsWith("OrleansCodeGen", StringComparison.Ordinal) != false));
+
     [Fact]
-    public void Common_has_no_public_type_and_needs_no_package()
-    {
-        Assert.Empty(Load("Common").GetExportedTypes());
-        Assert.All(Load("Common").GetReferencedAssemblies(), reference => Assert.Matches(@"^(System|Microsoft\.Win32)\.", reference.Name));
-    }
+    public void Core_uses_only_the_attributes_of_Orleans() => Assert.Equal(
+        ["Orleans.Serialization.Abstractions"],
+        Load("Core").GetReferencedAssemblies().Select(one => one.Name!).Where(name => name.StartsWith("Orleans", StringComparison.Ordinal)));
 
     /// <summary>An application may use Semver 2, which version 3 cannot replace.</summary>
     [Fact]
@@ -136,13 +143,22 @@ public sealed class ArrowTests
         Assert.All(versions, version => Assert.Matches(@"^\[[^,\]]+\]$", (string)version.Attribute("Version")!));
     }
 
-    private static Assembly Load(string project) =>
-        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
-        {
-            "Cli" => "qs.dll",
-            "Operator" => "quicksilver-operator.dll",
-            "Aspire" => Repository.PathOf("artifacts", "bin", "Quicksilver.Aspire", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Aspire.dll"),
-            "TestServer" => "Quicksilver.Orleans.Testing.dll",
-            _ => $"Quicksilver.Orleans.{project}.dll",
-        }));
+    private static IEnumerable<string> Below(string project) => Arrows[project].SelectMany(lower => Below(lower).Append(lower));
+
+    private static IEnumerable<string> UsedBy(string project) =>
+        Arrows.Keys.IntersectBy(Load(project).GetReferencedAssemblies().Select(reference => reference.Name), AssemblyOf);
+
+    private static string AssemblyOf(string project) => project switch
+    {
+        "Cli" => "qs",
+        "Operator" => "quicksilver-operator",
+        "TestServer" => "Quicksilver.Orleans.Testing",
+        _ => $"Quicksilver.Orleans.{project}",
+    };
+
+    private static Assembly Load(string project) => Assembly.LoadFrom(Path.Combine(
+        project == "Aspire"
+            ? Repository.PathOf("artifacts", "bin", "Quicksilver.Aspire", new DirectoryInfo(AppContext.BaseDirectory).Name)
+            : AppContext.BaseDirectory,
+        $"{AssemblyOf(project)}.dll"));
 }

@@ -1,7 +1,11 @@
 using System.Reflection;
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans;
-using Quicksilver.Contracts;
+using Orleans.Serialization.TypeSystem;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -16,12 +20,12 @@ namespace Quicksilver.Architecture.Tests;
 public sealed class ContractManifestTests
 {
     private static readonly Assembly[] Assemblies =
-        [typeof(IExternalContract).Assembly, typeof(Revision).Assembly, typeof(INodeService).Assembly, typeof(Client.Entry).Assembly];
+        [.. new[] { typeof(Revision), typeof(IExternalContract), typeof(LogPage), typeof(Problem), typeof(INodeService) }.Select(type => type.Assembly)];
 
     [Fact]
     public void The_contract_is_the_one_in_the_manifest()
     {
-        var path = Repository.PathOf("src", "Contracts", "contract-manifest.txt");
+        var path = Repository.PathOf("src", "Cluster", "contract-manifest.txt");
         var actual = Describe();
         if (Environment.GetEnvironmentVariable("QS_WRITE_GOLDEN") == "1")
         {
@@ -54,6 +58,29 @@ public sealed class ContractManifestTests
         Assert.All(aliases, alias => Assert.StartsWith("qs.", alias, StringComparison.Ordinal));
     }
 
+    /// <summary>
+    /// Orleans sends the name of each result's type, and of each value whose type is not the declared one. A name without an alias has the
+    /// namespace and the assembly, so a move of the type would change it.
+    /// </summary>
+    [Fact]
+    public void Only_the_payload_is_named_on_the_wire_without_an_alias_and_it_keeps_its_name()
+    {
+        var methods = GrainInterfaces().SelectMany(type => type.GetMethods()).Where(method => !method.IsStatic).ToList();
+        var declared = methods.SelectMany(method => method.GetParameters()).Select(parameter => parameter.ParameterType)
+            .Concat(Records().SelectMany(Members).Select(member => member.Type));
+        var named = declared.SelectMany(PartsOf).Where(type => type.IsInterface || type.IsAbstract)
+            .Concat(methods.Select(method => method.ReturnType))
+            .SelectMany(PartsOf).Where(type => Assemblies.Contains(type.Assembly) && !type.IsGenericParameter);
+        Assert.Equal([typeof(Payload)], named.Where(type => !type.IsDefined(typeof(AliasAttribute), inherit: false)).Distinct());
+
+        var services = new ServiceCollection();
+        SharedSerializer.OfClients.AddTo(services);
+        using var provider = services.BuildServiceProvider();
+        var names = provider.GetRequiredService<TypeConverter>();
+        const string Released = "Quicksilver.Model.Payload,Quicksilver.Orleans.Model";
+        Assert.Equal((Released, typeof(Payload)), (names.Format(typeof(Payload)), names.Parse(Released)));
+    }
+
     [Fact]
     public void Every_grain_method_has_an_alias_and_a_token_that_comes_last()
     {
@@ -67,11 +94,11 @@ public sealed class ContractManifestTests
 
     private static IEnumerable<Type> GrainInterfaces() => Assemblies.SelectMany(assembly => assembly.GetTypes())
         .Where(type => type.IsInterface && typeof(IAddressable).IsAssignableFrom(type))
-        .OrderBy(type => type.FullName, StringComparer.Ordinal);
+        .OrderBy(AliasOf, StringComparer.Ordinal);
 
     private static IEnumerable<Type> Records() => Assemblies.SelectMany(assembly => assembly.GetTypes())
         .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not null)
-        .OrderBy(type => type.FullName, StringComparer.Ordinal);
+        .OrderBy(AliasOf, StringComparer.Ordinal);
 
     private static IEnumerable<Type> WireTypes() => GrainInterfaces().Concat(Records());
 
@@ -98,9 +125,14 @@ public sealed class ContractManifestTests
             }
         }
 
-        Type[] reasons = [typeof(ErrorReasons), typeof(ReaderReasons), typeof(Problem).Assembly.GetType("Quicksilver.Contracts.ProblemKind")!];
-        var enums = Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).Where(type => type.IsEnum).Concat(reasons);
-        foreach (var type in enums.OrderBy(type => type.FullName, StringComparer.Ordinal))
+        // These travel as numbers, or inside of payloads.
+        Type[] packed = [typeof(ErrorReasons), typeof(ReaderReasons), typeof(ProblemKind), typeof(RowState), typeof(CommandKind), typeof(CommandOptions)];
+        var methods = GrainInterfaces().SelectMany(type => type.GetMethods());
+        var enums = Records().SelectMany(Members).Select(member => member.Type)
+            .Concat(methods.SelectMany(method => method.GetParameters().Select(parameter => parameter.ParameterType).Append(method.ReturnType)))
+            .Concat(Assemblies.SelectMany(assembly => assembly.GetExportedTypes()))
+            .SelectMany(PartsOf).Where(type => type.IsEnum).Union(packed);
+        foreach (var type in enums.OrderBy(type => type.Name, StringComparer.Ordinal))
         {
             text.Append('\n').Append("enum ").Append(type.Name).Append(" : ").Append(Enum.GetUnderlyingType(type).Name).Append('\n');
             foreach (var value in Enum.GetValues(type))
@@ -122,6 +154,9 @@ public sealed class ContractManifestTests
             .Select(member => (member.Item1!.Id, member.Name, member.Item3))
             .OrderBy(member => member.Id);
     }
+
+    private static IEnumerable<Type> PartsOf(Type type) =>
+        type.HasElementType ? PartsOf(type.GetElementType()!) : type.GenericTypeArguments.SelectMany(PartsOf).Append(type);
 
     private static string AliasOf(MemberInfo member) => member.GetCustomAttribute<AliasAttribute>(inherit: false)?.Alias ?? member.Name;
 

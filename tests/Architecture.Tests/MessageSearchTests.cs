@@ -9,7 +9,7 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed partial class MessageSearchTests
 {
-    private const string Home = "Common/Reasons/KnownTexts.cs";
+    private const string Home = "Core/Errors/KnownTexts.cs";
 
     /// <summary>The end of a name that stands for a message.</summary>
     private const string Message = @"(message|detail|problem|reason|error|why|refusal|trouble|warning|notReady|readiness|sentence|advice"

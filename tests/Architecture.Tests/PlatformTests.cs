@@ -8,8 +8,8 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed class PlatformTests
 {
-    /// <summary>Configuration does not use Model, and has a folder of its own.</summary>
-    private static readonly string[] Platforms = [.. new[] { "Model", "Configuration" }.Select(project => Repository.PathOf("src", project, "Platform") + Path.DirectorySeparatorChar)];
+    /// <summary>Core has what applications need too, and Model what only nodes and tools need.</summary>
+    private static readonly string[] Platforms = [.. new[] { "Core", "Model", "Configuration" }.Select(project => Repository.PathOf("src", project, "Platform") + Path.DirectorySeparatorChar)];
 
     private static readonly Lazy<(string File, string Text)[]> Sources = new(
         () => [.. Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories).Select(file => (file, File.ReadAllText(file)))]);
@@ -29,7 +29,7 @@ public sealed class PlatformTests
     {
         Assert.Matches(pattern, example);
         var found = Find(new(pattern)).Where(line => !Platforms.Any(folder => line.File.StartsWith(folder, StringComparison.Ordinal))).Select(line => line.Text).ToList();
-        Assert.True(found.Count == 0, $"Use a type of src/Model/Platform, or add one:\n{string.Join('\n', found)}");
+        Assert.True(found.Count == 0, $"Use a type of src/Core/Platform or src/Model/Platform, or add one:\n{string.Join('\n', found)}");
     }
 
     /// <summary>On Linux the binding's overloads for strings happen to pass UTF-8, so no test that runs there would notice one.</summary>

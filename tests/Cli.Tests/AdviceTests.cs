@@ -7,7 +7,8 @@ namespace Quicksilver.Cli.Tests;
 /// <summary>Goal: every command that a message advises exists as it is written. Method: the sources, against the command tree of <c>qs</c>.</summary>
 public sealed partial class AdviceTests
 {
-    private static readonly string[] s_wholeIn = ["Client/Admin/", "Cli/Shards/", "Cli/Commands/Shard", "Cli/Commands/Node", "Replica/Shards/"];
+    private static readonly string[] s_wholeIn =
+        ["Cluster/Administration/", "Cluster/Status/", "Cli/Shards/", "Cli/Commands/Shard", "Cli/Commands/Node", "Replica/Shards/"];
 
     private readonly RootCommand _qs = QsCommand.Build(Stream.Null, TextWriter.Null);
 

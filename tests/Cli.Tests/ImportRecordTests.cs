@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using CsCheck;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;

@@ -2,8 +2,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Tests;
 

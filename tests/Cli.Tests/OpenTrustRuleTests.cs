@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;

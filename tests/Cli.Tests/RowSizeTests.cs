@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.Import;
-using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Tests;
 

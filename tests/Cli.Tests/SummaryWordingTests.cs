@@ -1,6 +1,8 @@
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Wording;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;

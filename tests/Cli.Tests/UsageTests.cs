@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;

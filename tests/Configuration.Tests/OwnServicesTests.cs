@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
+using Orleans.Serialization;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 
@@ -28,7 +29,7 @@ public sealed class OwnServicesTests
     /// <summary>Their consumers take all registrations, so one more displaces none.</summary>
     private static readonly Type[] s_lists =
     [
-        typeof(IHostedService), typeof(IIncomingGrainCallFilter), typeof(IFeatureFilterMetadata),
+        typeof(IHostedService), typeof(IIncomingGrainCallFilter), typeof(IFeatureFilterMetadata), typeof(ITypeConverter),
         typeof(IConfigureOptions<>), typeof(IPostConfigureOptions<>), typeof(IValidateOptions<>),
     ];
 

@@ -1,7 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: whatever an application gives to the client, it hears at once and by a documented exception what is wrong with it, and nothing is sent.

@@ -1,9 +1,9 @@
 using System.Reflection;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: one write is one operation id unless that is certain to have done nothing, and what the SDK says of it is true. Method:
@@ -69,7 +69,7 @@ public sealed class QuicksilverClientTests : IAsyncDisposable
     [Theory]
     [InlineData(CommitKind.FromFuture)]
     [InlineData(CommitKind.Expired)]
-    public async Task A_new_id_that_was_refused_for_its_time_is_replaced_once(CommitKind kind)
+    internal async Task A_new_id_that_was_refused_for_its_time_is_replaced_once(CommitKind kind)
     {
         var refusal = Answer(kind == CommitKind.Expired ? CommitOutcome.Expired : CommitOutcome.FromFuture);
         var result = await CommitAsync(null, refusal, Answer(CommitOutcome.Committed(new(5))));
@@ -94,7 +94,7 @@ public sealed class QuicksilverClientTests : IAsyncDisposable
     [Theory]
     [InlineData(CommitKind.FromFuture)]
     [InlineData(CommitKind.Expired)]
-    public async Task An_id_that_the_caller_named_is_never_replaced_and_its_write_may_have_happened(CommitKind kind)
+    internal async Task An_id_that_the_caller_named_is_never_replaced_and_its_write_may_have_happened(CommitKind kind)
     {
         var e = await FailAsync(Given, Answer(kind == CommitKind.Expired ? CommitOutcome.Expired : CommitOutcome.FromFuture));
         Assert.Equal((QuicksilverErrorCode.OutcomeUnknown, WriteOutcome.Unknown, (OperationId?)Given), (e.Code, e.Outcome, e.OperationId));

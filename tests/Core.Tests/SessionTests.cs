@@ -1,9 +1,10 @@
 using CsCheck;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a session never forgets what it has seen and never takes another cluster's word. Method: the session alone, answers as

@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>A link whose sessions come and go as a test says. They carry no grains: what is sent over them, the test answers.</summary>
 internal sealed class TestLink : ILink

@@ -1,7 +1,6 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>A node that answers nothing but what a test lets it answer.</summary>
 internal abstract class TestNode : INodeCalls

@@ -1,7 +1,9 @@
 using System.Net;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,4 +1,5 @@
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard.Tests;

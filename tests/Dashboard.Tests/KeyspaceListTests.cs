@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

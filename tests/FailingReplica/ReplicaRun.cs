@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

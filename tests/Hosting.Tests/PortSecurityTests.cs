@@ -7,7 +7,8 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

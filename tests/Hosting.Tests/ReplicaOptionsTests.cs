@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
@@ -104,7 +105,7 @@ public sealed class ReplicaOptionsTests : IDisposable
         var put = await Assert.ThrowsAsync<QuicksilverException>(async () => await flags.PutAsync("k", "v", cancellation: Stop));
         Assert.Equal(WriteOutcome.NotCommitted, put.Outcome);
         Assert.NotNull(replica.NotReady);
-        Assert.Equal("app-0", replica.Status!.Node.Value);
+        Assert.Equal("app-0", Assert.IsType<QuicksilverReplica>(replica).Status!.Node.Value);
         var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Stop);
         Assert.Equal(HealthStatus.Unhealthy, health.Entries["quicksilver"].Status);
         await host.StopAsync(Stop);

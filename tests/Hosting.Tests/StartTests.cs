@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -71,7 +70,7 @@ public sealed class StartTests : IDisposable
         string[] hub = ["--Quicksilver:Role=hub", $"--Quicksilver:Hub:Members=hub-0=127.0.0.1:{Ports.Free()}"];
         var shared = Replica("hub-0").Where(option => !option.Contains("Upstreams", StringComparison.Ordinal)).Skip(1);
         await EndsAsync(ExitCode.ForeignData, "Run 'qs restore' again", [.. hub, .. shared]);
-        Client.RestoreCopy.RequireEmpty(_directory.Sub("data"));
+        Quicksilver.Cluster.RestoreCopy.RequireEmpty(_directory.Sub("data"));
     }
 
     private static async Task EndsAsync(int code, string message, params string[] args)

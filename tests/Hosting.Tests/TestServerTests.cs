@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;

@@ -13,10 +13,7 @@ namespace Quicksilver.Install.Tests;
 public sealed partial class InstallTests(Installation installation)
 {
     private static readonly string[] Libraries =
-    [
-        "Api", "Aspire", "Client", "Configuration", "Contracts", "Dashboard", "FeatureManagement", "Flags", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication",
-        "Sequencing", "Storage", "Testing", "Common",
-    ];
+        ["Aspire", "Client", "Cluster", "Configuration", "Core", "Dashboard", "FeatureManagement", "Hosting", "Replica", "Testing"];
 
     private const string Raft = "DotNext.Net.Cluster";
 
@@ -38,7 +35,7 @@ public sealed partial class InstallTests(Installation installation)
             Assert.True(File.Exists(Path.Combine(installation.Packages, $"{name}.{version}.snupkg")), $"{name} has no symbols");
             using var package = ZipFile.OpenRead(Path.Combine(installation.Packages, $"{name}.{version}.nupkg"));
             Assert.NotNull(package.GetEntry("README.md"));
-            using (var comments = package.GetEntry($"lib/{(library == "Flags" ? "net8.0" : "net11.0")}/{name}.xml")!.Open())
+            using (var comments = package.GetEntry($"lib/net11.0/{name}.xml")!.Open())
             {
                 Assert.NotEmpty(XDocument.Load(comments).Descendants("summary"));
             }
@@ -54,7 +51,7 @@ public sealed partial class InstallTests(Installation installation)
             var isSibling = dependencies.ToLookup(dependency => dependency.Id.StartsWith("Quicksilver", StringComparison.Ordinal));
 
             // Siblings use each other's internals, so only those of one version work together.
-            Assert.True(library is "Common" or "Flags" || isSibling[true].Any(), $"{name} needs no sibling");
+            Assert.True(library == "Core" || isSibling[true].Any(), $"{name} needs no sibling");
             Assert.All(
                 isSibling[true],
                 dependency => Assert.True(
@@ -67,7 +64,7 @@ public sealed partial class InstallTests(Installation installation)
                 isSibling[false],
                 dependency => Assert.Equal((dependency, dependency.Id is Raft or "RocksDB"), (dependency, dependency.Version.StartsWith('['))));
             Assert.True(
-                library != "Sequencing" || dependencies.Exists(dependency => dependency.Id == Raft), $"{name} does not need {Raft}");
+                library != "Hosting" || dependencies.Exists(dependency => dependency.Id == Raft), $"{name} does not need {Raft}");
         }
     }
 

@@ -21,10 +21,15 @@ public sealed class LiveConfigurationTests(Installation installation)
         await installation.PutAsync("shop/base/Title", "Shop");
         await installation.DotnetAsync(folder, stop, "build");
         var output = Path.Combine(folder, "bin", "Debug");
-        Assert.DoesNotContain(Directory.GetFiles(Path.Combine(output, "net8.0")), file => Path.GetFileName(file).StartsWith("Orleans", StringComparison.Ordinal));
+        Assert.Equal(
+            ["Orleans.Serialization.Abstractions.dll"], Directory.GetFiles(Path.Combine(output, "net8.0"), "Orleans*").Select(Path.GetFileName));
+
+        // The application keeps the parts of its framework, except for those that Core needs from a later version.
         var newer = DependencyFile.PackagesOf(Path.Combine(output, "net8.0", "Live.deps.json"))
-            .Where(package => Version.Parse(package.Value).Major > 8);
-        Assert.Empty(newer);
+            .Where(package => package.Key != "Newtonsoft.Json" && Version.Parse(package.Value).Major > 8);
+        Assert.Equal(
+            ["Microsoft.Bcl.Memory", "System.IO.Pipelines", "System.Linq.AsyncEnumerable", "System.Text.Encodings.Web", "System.Text.Json"],
+            newer.Select(package => package.Key).Order());
 
         var url = $"http://127.0.0.1:{Ports.Free()}";
         await using var app = ChildProcess.StartFile(

@@ -82,7 +82,7 @@ public sealed class OrleansCheckTests(Installation installation)
               <PropertyGroup><HasRuntimeOutput>true</HasRuntimeOutput></PropertyGroup>
               <Target Name="CoreCompile" />
               <Target Name="ResolvePackageAssets">{new XElement("ItemGroup", files)}</Target>
-              <Import Project="{Repository.PathOf("src", "Contracts", "OrleansVersions.targets")}" />
+              <Import Project="{Repository.PathOf("src", "Client", "Build", "OrleansVersions.targets")}" />
             </Project>
             """;
     }

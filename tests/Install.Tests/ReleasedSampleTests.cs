@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Install.Tests;
@@ -7,7 +6,7 @@ namespace Quicksilver.Install.Tests;
 /// Goal: programs that were written for the last release compile and work with today's packages. Method: the unchanged sources of its
 /// samples are built against the packages, and must do what its manual shows.
 /// </summary>
-public sealed partial class ReleasedSampleTests(Installation installation) : IDisposable
+public sealed class ReleasedSampleTests(Installation installation) : IDisposable
 {
     private readonly HttpClient _http = new() { BaseAddress = new($"http://127.0.0.1:{Ports.Free()}") };
 
@@ -82,24 +81,12 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>The project file gets packages in place of projects, and the settings that it had from the repository.</summary>
     private async Task<OutsideProject> PublishAsync(string sample)
     {
         using var source = new TempDirectory();
         Releases.Extract(Releases.Names[^1], source.Path);
         var project = OutsideProject.Copy(installation, source.Sub($"samples/{sample}"));
-        var file = project.Sub($"{sample}.csproj");
-        var text = await File.ReadAllTextAsync(file, Stop);
-        text = PackageWithoutVersion().Replace(text, found => $"{found.Value} Version=\"{Pin.All[found.Groups[1].Value].Newest}\"");
-        text = ProjectReference().Replace(text, $"PackageReference Include=\"Quicksilver.Orleans.$1\" Version=\"{Release.Version}\"");
-
-        // The changelog has this upgrade step.
-        await File.WriteAllTextAsync(file, text.Replace(">net10.0<", ">net11.0<", StringComparison.Ordinal), Stop);
-        await File.WriteAllTextAsync(
-            project.Sub("Directory.Build.props"),
-            "<Project><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>", Stop);
-        await project.PublishAsync(
-            "-p:ImplicitUsings=enable", "-p:Nullable=enable", "-p:RunAnalyzers=false", $"-p:QuicksilverVersion={Release.Version}");
+        await project.PublishSampleAsync(sample);
         return project;
     }
 
@@ -117,10 +104,4 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
             return response.IsSuccessStatusCode && (await response.Content.ReadAsStringAsync(Stop)).Contains(text, StringComparison.Ordinal);
         },
         $"'{text}' at {path}", Stop);
-
-    [GeneratedRegex("""PackageReference Include="([^"]+)"(?= />)""")]
-    private static partial Regex PackageWithoutVersion();
-
-    [GeneratedRegex(@"ProjectReference Include=""\.\./\.\./src/(\w+)/[^""]+""")]
-    private static partial Regex ProjectReference();
 }

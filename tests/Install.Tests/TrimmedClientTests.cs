@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Install.Tests;
@@ -33,7 +34,8 @@ public sealed class TrimmedClientTests(Installation installation) : IDisposable
 
         Assert.Equal(Results, await RunAsync($"client-orleans-{isNewest}", installation.Gateway));
         Assert.Equal(Results, await RunAsync($"client-http-{isNewest}", installation.Http.Authority));
-        Assert.DoesNotMatch(@"warning IL\d+: Quicksilver|Quicksilver\.Roots", built);
+        var ours = Regex.Matches(built, @"warning IL\d+: Quicksilver.*|.*Quicksilver\.Roots.*");
+        Assert.True(ours.Count == 0, string.Join('\n', ours));
     }
 
     [Theory(Explicit = true)]

@@ -24,13 +24,22 @@ public sealed class VersionRangeTests(Installation installation)
 
     /// <summary>A new dependency fails the restore of each application that references an older version of it.</summary>
     [Theory]
-    [InlineData("Common")]
     [InlineData("Configuration")]
     [InlineData("FeatureManagement")]
-    [InlineData("Flags")]
     public void Settings_and_flags_depend_only_on_the_libraries_that_they_extend(string package) => Assert.All(
         DependenciesOf(Path.Combine(installation.Packages, $"Quicksilver.Orleans.{package}.{Release.Version}.nupkg")),
         one => Assert.Matches(@"^(Quicksilver|Microsoft\.Extensions|Microsoft\.FeatureManagement)\b", one.Id));
+
+    /// <summary>Settings and flags bring these too.</summary>
+    [Theory]
+    [InlineData("net11.0", "")]
+    [InlineData("net8.0", "Microsoft.Bcl.Memory System.Linq.AsyncEnumerable System.Text.Json")]
+    public void Core_depends_only_on_the_listed_libraries(string framework, string additional) => Assert.Equal(
+        $"Google.Protobuf Grpc.Net.Client Microsoft.Orleans.Serialization.Abstractions Newtonsoft.Json System.IO.Hashing {additional}"
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries).Order(),
+        DependenciesOf(Path.Combine(installation.Packages, $"Quicksilver.Orleans.Core.{Release.Version}.nupkg"))
+            .Where(one => one.Framework == framework && !one.Id.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal))
+            .Select(one => one.Id).Order());
 
     [Theory]
     [InlineData("Silo", "Quicksilver.Orleans.Silo")]

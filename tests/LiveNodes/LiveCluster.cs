@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 
@@ -78,7 +79,7 @@ public sealed class LiveCluster : IAsyncDisposable
     public TcpProxy Network(string place) => _proxies[place];
 
     /// <summary>Changes the settings of a node that does not run.</summary>
-    public void Change(string node, Func<NodeSettings, NodeSettings> change) => _settings[node] = change(_settings[node]);
+    internal void Change(string node, Func<NodeSettings, NodeSettings> change) => _settings[node] = change(_settings[node]);
 
     /// <summary>Adds the settings of another node to the region of <paramref name="like"/>; it is not started.</summary>
     public void Add(string node, string like) =>
@@ -113,12 +114,12 @@ public sealed class LiveCluster : IAsyncDisposable
     }
 
     /// <summary>With no node running yet.</summary>
-    public static LiveCluster Create(int hubs, bool proxied, Func<NodeSettings, NodeSettings> change, ILoggerProvider? log = null) =>
+    internal static LiveCluster Create(int hubs, bool proxied, Func<NodeSettings, NodeSettings> change, ILoggerProvider? log = null) =>
         new(hubs, proxied, change, log);
 
     /// <param name="change">What is other than by default in the settings of each node; null for nothing.</param>
     /// <param name="log">Gets the warnings of all nodes; null where nobody reads them.</param>
-    public static async Task<LiveCluster> StartAsync(
+    internal static async Task<LiveCluster> StartAsync(
         CancellationToken stop, int hubs = 1, bool proxied = false, Func<NodeSettings, NodeSettings>? change = null, ILoggerProvider? log = null)
     {
         var cluster = new LiveCluster(hubs, proxied, change, log);
@@ -147,9 +148,9 @@ public sealed class LiveCluster : IAsyncDisposable
         Patience = Eventually.Deadline,
     };
 
-    public NodeHost this[string node] => _running[node];
+    internal NodeHost this[string node] => _running[node];
 
-    public NodeSettings SettingsOf(string node) => _settings[node];
+    internal NodeSettings SettingsOf(string node) => _settings[node];
 
     public bool IsRunning(string node) => _running.ContainsKey(node);
 
@@ -159,18 +160,19 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public int ConsulPort(string node) => _settings[node].Consul!.Port;
 
-    public static NodeSettings WithCertificate(NodeSettings settings, string file, string? authority = null) =>
+    internal static NodeSettings WithCertificate(NodeSettings settings, string file, string? authority = null) =>
         settings with { Certificate = CertificateFiles.Of(file), Authority = authority };
 
     /// <summary>The settings with a Consul port for a keyspace.</summary>
-    public static NodeSettings WithConsul(NodeSettings settings, string keyspace, bool isLinearizable = false) =>
+    internal static NodeSettings WithConsul(NodeSettings settings, string keyspace, bool isLinearizable = false) =>
         settings with { Consul = new(Testing.Ports.Free(), KeyspaceName.Parse(keyspace), isLinearizable) };
 
     public async Task StartAsync(string node, CancellationToken stop)
     {
         var settings = _settings[node];
         var isNew = !Directory.Exists(settings.DataDirectory);
-        _running[node] = await NodeHost.StartAsync(settings, Time, Log, stop);
+        await Eventually.EndAsync(
+            async end => _running[node] = await NodeHost.StartAsync(settings, Time, Log, end), $"the start of {node}", stop);
         if (settings.Role != NodeRole.Hub)
         {
             return;

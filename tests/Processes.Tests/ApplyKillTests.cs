@@ -1,7 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: <c>qs apply</c> changes all keys or none, and can be run again. Method: kill -9 of qs or of the leader, at moments spread over

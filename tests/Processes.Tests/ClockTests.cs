@@ -5,7 +5,7 @@ using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a wall clock that is set ten minutes ahead, or back, on the leader changes the outcome of no write: a retry gets its first

@@ -5,7 +5,7 @@ using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 using Xunit.v3;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: what a cluster promises holds while its processes are killed, paused and rebuilt. Method: one cluster of five processes and one fault

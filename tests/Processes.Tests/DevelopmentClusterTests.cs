@@ -1,9 +1,8 @@
 using System.Net;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 using Xunit.v3;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: the first commands of the manual do what it says. Method: the real executables, with what the manual types; one cluster at a time, on ports

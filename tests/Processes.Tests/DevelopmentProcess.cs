@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>The development cluster as a process, on ports and in a directory of its own; can be killed and started again.</summary>
 public sealed class DevelopmentProcess : IAsyncDisposable

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub member whose disk fails ends at once, with its own exit code and one line that says what to do; the hub goes on without

@@ -2,7 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub that was put back from old copies is found out by every region, and none gives up what it has; only where it is told to, a region

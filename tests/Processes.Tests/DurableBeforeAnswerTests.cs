@@ -1,8 +1,7 @@
 using System.Net;
-using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: no member acknowledges what its disk does not have. Method: every system call of a following member under load; each answer

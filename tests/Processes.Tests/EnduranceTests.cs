@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub under writers can go on for ever: memory, open files and disk stay as they are once it is warm, but for the change log, which

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub of five takes writes without any two of its members, and loses none. Method: five processes under writers of which no call may fail; each pair is

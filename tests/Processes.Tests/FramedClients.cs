@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Clients with credentials for one new keyspace, and equal watches of it that use frames.</summary>
 internal sealed class FramedClients(ProcessCluster cluster, string keyspace, TimeSpan patience) : IAsyncDisposable

@@ -2,7 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: hub nodes that are far apart take the largest values, and keep their leader. Method: real nodes and the kernel's own TCP, on

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: nothing acknowledged is lost, nothing happens twice, and regions go on from where they were. Method: kill -9 of the

@@ -4,7 +4,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: memory for large values does not follow their length and number. Method: the most that the kernel saw in each process of a cluster, and in this one,

@@ -1,7 +1,8 @@
+using Quicksilver.Cluster;
 using Quicksilver.Local;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: the script that the manual tells people to run does what it says. Method: its commands as they stand there, on whatever page, without the build
@@ -33,7 +34,7 @@ public sealed class LocalClusterCommandTests
         try
         {
             await RunAsync(["up", "--sharded", "eu", "--hubs", "1", "--regions", "eu", "--data", data, "--base-port", $"{Ports.FreeRange(20)}"]);
-            var inspector = new Client.ClusterInspector(
+            var inspector = new ClusterInspector(
                 [LocalCluster.Open(data, TimeProvider.System)["eu-0"].Gateway], TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance)
             {
                 Timeout = Eventually.Deadline,

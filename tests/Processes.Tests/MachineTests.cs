@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: what surrounds a node on its machine neither blocks nor replaces it. Method: real processes whose standard error is a pipe that

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: members of the hub are taken out, put back and replaced, and the leadership is handed over, while writes go on and none

@@ -5,7 +5,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a node in a container of any size keeps within its memory, whatever it is asked. Method: a hub of one and a region, each in a control group with

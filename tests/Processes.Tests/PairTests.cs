@@ -6,7 +6,7 @@ using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: acknowledged means on a majority of disks: any two of three members have it. Method: kill -9 of all hub nodes under load;

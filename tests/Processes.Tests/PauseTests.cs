@@ -3,7 +3,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a leader that was stopped and goes on, not knowing that another leads, answers no stale read and doubles no write.

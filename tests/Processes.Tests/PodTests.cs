@@ -1,7 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: the image serves on Kubernetes while its pods come and go. Method: what a StatefulSet does to pods, done to containers of podman's, which have

@@ -1,8 +1,7 @@
 using System.Globalization;
-using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>An application that writes and reads all the time (<c>tests/SteadyWriter</c>), and what it has said of its calls.</summary>
 internal sealed class PodWriter(string name, ChildProcess process) : IAsyncDisposable

@@ -4,7 +4,7 @@ using Quicksilver.Local;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: what was acknowledged is there after the power failed, on one member or on all. Method: each member's data is on a disk of its

@@ -1,12 +1,14 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>A local cluster of real processes for one test, on ports and in a directory of its own.</summary>
 public sealed class ProcessCluster : IAsyncDisposable
@@ -145,17 +147,17 @@ public sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    public ClusterInspector Inspector => new([.. Nodes.Layout.Nodes.Select(node => node.Gateway)], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
+    internal ClusterInspector Inspector => new([.. Nodes.Layout.Nodes.Select(node => node.Gateway)], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
 
     /// <summary>For nodes that run, or soon will: on a busy machine a connection may take longer than the five seconds that others have.</summary>
     private ClusterInspector Patient(IReadOnlyCollection<string> nodes) => new(
         [.. nodes.Select(node => Nodes[node].Gateway)], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate, Timeout = Eventually.Deadline };
 
     /// <summary>What a node says of itself, asked at its own gateway; null where it does not answer at this moment, which is for polls.</summary>
-    public Task<Contracts.NodeStatus?> FindStatusAsync(string node, CancellationToken stop) =>
+    internal Task<Quicksilver.Client.NodeStatus?> FindStatusAsync(string node, CancellationToken stop) =>
         FindStatusAsync(node, new([Nodes[node].Gateway], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate }, stop);
 
-    private static async Task<Contracts.NodeStatus?> FindStatusAsync(string node, ClusterInspector inspector, CancellationToken stop)
+    private static async Task<Quicksilver.Client.NodeStatus?> FindStatusAsync(string node, ClusterInspector inspector, CancellationToken stop)
     {
         try
         {
@@ -168,9 +170,9 @@ public sealed class ProcessCluster : IAsyncDisposable
     }
 
     /// <summary>What a node says of itself; waits until it does.</summary>
-    public async Task<Contracts.NodeStatus> StatusAsync(string node, CancellationToken stop)
+    internal async Task<Quicksilver.Client.NodeStatus> StatusAsync(string node, CancellationToken stop)
     {
-        Contracts.NodeStatus? status = null;
+        Quicksilver.Client.NodeStatus? status = null;
         await Eventually.TrueAsync(
             async () => (status = await FindStatusAsync(node, Patient([node]), stop)) is not null, $"what {node} says of itself", stop, ChildProcess.Limit);
         return status!;
@@ -190,7 +192,7 @@ public sealed class ProcessCluster : IAsyncDisposable
                 {
                     var nodes = (await inspector.StatusAsync(stop)).Nodes;
                     return hubs.All(hub => nodes.Any(
-                        node => node.Node.Value == hub && node.RaftRole is Contracts.RaftRole.Leader or Contracts.RaftRole.Follower));
+                        node => node.Node.Value == hub && node.RaftRole is Quicksilver.Client.RaftRole.Leader or Quicksilver.Client.RaftRole.Follower));
                 }
                 catch (QuicksilverException)
                 {
@@ -229,7 +231,7 @@ public sealed class ProcessCluster : IAsyncDisposable
     }
 
     /// <summary>For changes of the members of the hub, over any of its nodes.</summary>
-    public HubAdministrator Administrator => new([.. Nodes.Hubs.Select(hub => Nodes[hub].Gateway)], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
+    internal HubAdministrator Administrator => new([.. Nodes.Hubs.Select(hub => Nodes[hub].Gateway)], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
 
     /// <summary>The hub node that leads a majority; waits for one.</summary>
     public async Task<string> LeaderAsync(CancellationToken stop)

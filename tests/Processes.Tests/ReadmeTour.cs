@@ -4,7 +4,7 @@ using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Types what a page tells a newcomer to type, and compares what is printed with what the page says is printed. Ports and directory are those of a

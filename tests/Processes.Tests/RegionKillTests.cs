@@ -2,7 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a region node that dies in the middle of applying goes on from its own revision. Method: kill -9 of the node, again and

@@ -3,7 +3,7 @@ using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: in a region of several nodes one pulls from the hub and the others from it, whoever dies; a region far from the hub pulls from

@@ -3,7 +3,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub member that lost its disk, or is to be rebuilt, comes back by one command while writes go on, and nothing is lost.

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a running cluster gets TLS without a call that fails. Method: the steps of the manual, with its commands, on a cluster of processes under writers
@@ -12,7 +13,7 @@ namespace Quicksilver.Cluster.Tests;
 /// </summary>
 public sealed class SecuringTests
 {
-    private const string Page = "docs/certificates.md";
+    private const string Page = "docs/security.md";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -57,7 +58,7 @@ public sealed class SecuringTests
     public async Task Faults_of_a_secured_cluster_break_no_promise()
     {
         await using var tests = ChildProcess.Start(
-            "Cluster.Tests", "Cluster.Tests", ["-noColor", "-class", typeof(ClusterScenarioTests).FullName!], new Dictionary<string, string> { ["QUICKSILVER_TEST_TLS"] = "1" });
+            "Processes.Tests", "Processes.Tests", ["-noColor", "-class", typeof(ClusterScenarioTests).FullName!], new Dictionary<string, string> { ["QUICKSILVER_TEST_TLS"] = "1" });
         Assert.True(await tests.WaitAsync(Stop, TimeSpan.FromMinutes(15)) == 0, tests.Output + tests.Errors);
         Assert.DoesNotContain("Total: 0", tests.Output, StringComparison.Ordinal);
     }

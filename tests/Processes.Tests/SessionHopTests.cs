@@ -1,10 +1,9 @@
 using System.Globalization;
 using Quicksilver.Client;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a session sees its own writes and never less than before, wherever it is answered and whatever becomes of the nodes. Method: sessions that

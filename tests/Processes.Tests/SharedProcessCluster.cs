@@ -1,6 +1,6 @@
-[assembly: AssemblyFixture(typeof(Quicksilver.Cluster.Tests.SharedProcessCluster))]
+[assembly: AssemblyFixture(typeof(Quicksilver.Processes.Tests.SharedProcessCluster))]
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// One cluster of real processes for all tests that leave it as they found it: three hub nodes, and the regions eu and us with a node each.

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: regions do not wait for the heartbeats of their links when the leader falls silent. Method: real processes; SIGSTOP of the leader, whose

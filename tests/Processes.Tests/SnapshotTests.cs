@@ -2,7 +2,7 @@ using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a member that was away for longer than the others keep their Raft log comes back by itself, with its vote. Method: three

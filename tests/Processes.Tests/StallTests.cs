@@ -1,9 +1,9 @@
 using System.Globalization;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a member whose disk is slow slows nobody down: as a follower it is not waited for, as a leader it loses the leadership. Method:

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a node sends what it knows of itself to the collector that the standard variables name, and nothing of its users' data. Method: a process, and a

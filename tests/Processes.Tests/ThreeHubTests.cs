@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a hub of three goes on without its leader, and regions without their hub. Method: five processes, killed with SIGKILL at

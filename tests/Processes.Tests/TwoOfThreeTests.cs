@@ -1,7 +1,8 @@
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: any two of three hub nodes are enough, whichever was started first and however the others ended. Method: all three killed,

@@ -1,6 +1,8 @@
 using CsCheck;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using CsCheck;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

@@ -1,5 +1,4 @@
 using Quicksilver.Model;
-using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

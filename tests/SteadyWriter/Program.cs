@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing.Checkers;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 using Quicksilver.Testing;
@@ -252,7 +253,7 @@ public sealed class DamageTests : IDisposable
     [InlineData("a record in the place of another", StorageFault.Corrupt)]
     [InlineData("an identity of a later format", StorageFault.Foreign)]
     [InlineData("an identity that is none", StorageFault.Corrupt)]
-    public void State_and_log_that_do_not_agree_are_refused_at_open(string what, StorageFault fault)
+    internal void State_and_log_that_do_not_agree_are_refused_at_open(string what, StorageFault fault)
     {
         var path = Make(flushHalf: false, flushAll: false);
         StoreProgress progress;

@@ -1,4 +1,3 @@
-using Quicksilver.Model;
 using Quicksilver.Testing.Checkers;
 
 namespace Quicksilver.Testing.Tests;

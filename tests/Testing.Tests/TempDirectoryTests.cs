@@ -1,5 +1,3 @@
-using Quicksilver.Testing;
-
 namespace Quicksilver.Testing.Tests;
 
 /// <summary>Goal: the end of a test does not fail because something that it left behind still writes. Method: a thread makes files meanwhile.</summary>

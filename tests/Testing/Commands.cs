@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Testing;
@@ -41,7 +42,7 @@ public sealed class Commands(LogTime issuedAt)
     public ReadOnlyMemory<byte> DeletePrefix(KeyspaceId keyspace, string prefix, params Condition[] conditions) =>
         Transaction(keyspace, [Mutation.DeletePrefix(prefix)], conditions);
 
-    public ReadOnlyMemory<byte> Transaction(
+    internal ReadOnlyMemory<byte> Transaction(
         KeyspaceId keyspace, Mutation[] mutations, Condition[]? conditions = null,
         CommandOptions options = CommandOptions.None, OperationId? id = null)
     {
@@ -61,7 +62,7 @@ public sealed class Commands(LogTime issuedAt)
     public ReadOnlyMemory<byte> PutFor(KeyspaceId keyspace, string key, string value, TimeSpan timeToLive) =>
         Transaction(keyspace, [Mutation.Put(key, System.Text.Encoding.UTF8.GetBytes(value), timeToLive: timeToLive)]);
 
-    public ReadOnlyMemory<byte> Expire(KeyspaceId keyspace, params IReadOnlyCollection<Expiry> expiries)
+    internal ReadOnlyMemory<byte> Expire(KeyspaceId keyspace, params IReadOnlyCollection<Expiry> expiries)
     {
         var writer = new ByteWriter();
         CommandWriter.WriteExpire(writer, NextId(), keyspace, expiries);

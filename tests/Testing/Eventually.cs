@@ -40,6 +40,21 @@ public static class Eventually
         return answer!;
     }
 
+    /// <summary>Gives a deadline to work that could wait for ever, as a hub member does for another one whose start has failed.</summary>
+    public static async Task EndAsync(Func<CancellationToken, Task> work, string what, CancellationToken stop)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(ChildProcess.Limit);
+        try
+        {
+            await work(limit.Token);
+        }
+        catch (OperationCanceledException e) when (limit.IsCancellationRequested && !stop.IsCancellationRequested)
+        {
+            throw new TimeoutException($"Waited {ChildProcess.Limit} for {what}.", e);
+        }
+    }
+
     /// <param name="found">What there is instead, for the message of a failure.</param>
     public static Task TrueAsync(
         Func<bool> condition, string what, CancellationToken stop, TimeSpan? deadline = null, Func<object?>? found = null,

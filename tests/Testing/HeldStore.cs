@@ -9,7 +9,7 @@ public sealed class HeldStore : IDisposable
     private readonly ManualResetEventSlim _release = new();
     private readonly Thread _holder;
 
-    public HeldStore(NodeStore store)
+    internal HeldStore(NodeStore store)
     {
         _holder = new(() =>
         {

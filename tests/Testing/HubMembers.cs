@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -37,9 +38,9 @@ public sealed class HubMembers : IAsyncDisposable
     {
         public NodeId Node { get; } = node;
         public string Path { get; } = path;
-        public DataDirectory? Directory { get; set; }
-        public NodeStore? Store { get; set; }
-        public HubEngine? Engine { get; set; }
+        internal DataDirectory? Directory { get; set; }
+        internal NodeStore? Store { get; set; }
+        internal HubEngine? Engine { get; set; }
 
         /// <summary>Highest feature level that it can apply from its next start on: it plays a build.</summary>
         public int FeatureLevel { get; set; } = EntryApplier.SupportedFeatureLevel;
@@ -51,7 +52,7 @@ public sealed class HubMembers : IAsyncDisposable
         public TimeSpan? ElectionTimeout { get; set; }
 
         /// <summary>From its next start on: the disk of its log, before the real one.</summary>
-        public Func<IRaftLogStore, IRaftLogStore> Disk { get; set; } = static disk => disk;
+        internal Func<IRaftLogStore, IRaftLogStore> Disk { get; set; } = static disk => disk;
 
         /// <summary>From its next start on: the network in front of each Raft connection that it opens.</summary>
         public Func<EndPoint, Stream, Stream> Link { get; set; } = static (_, stream) => stream;
@@ -67,7 +68,7 @@ public sealed class HubMembers : IAsyncDisposable
 
     public List<Member> Members { get; } = [];
 
-    public IReadOnlyList<HubMember> Addresses => _addresses;
+    internal IReadOnlyList<HubMember> Addresses => _addresses;
 
     /// <summary>Where the hosts of members by name are now; one that is missing is on 127.0.0.1.</summary>
     public ConcurrentDictionary<string, IPAddress> Hosts { get; } = new();
@@ -104,7 +105,7 @@ public sealed class HubMembers : IAsyncDisposable
 
     /// <summary>A new hub.</summary>
     /// <param name="electionTimeout">Null for that of a node.</param>
-    public static Task<HubMembers> StartAsync(
+    internal static Task<HubMembers> StartAsync(
         TempDirectory directory, int count, CancellationToken stop, SequencerOptions? options = null, TimeSpan? electionTimeout = null,
         CertificateAuthority? authority = null)
     {
@@ -113,7 +114,7 @@ public sealed class HubMembers : IAsyncDisposable
     }
 
     /// <summary>A hub without members; the caller adds and starts them.</summary>
-    public static HubMembers Empty(SequencerOptions options, TimeSpan electionTimeout) => new(options, electionTimeout);
+    internal static HubMembers Empty(SequencerOptions options, TimeSpan electionTimeout) => new(options, electionTimeout);
 
     /// <summary>The network to a node that is started later.</summary>
     public TcpProxy AddWay(NodeId node) => _ways[node] = new(Ports.Free());
@@ -140,7 +141,7 @@ public sealed class HubMembers : IAsyncDisposable
 
     /// <summary>Those members of a hub that have a directory here; a majority of them, or there will be no leader.</summary>
     /// <param name="levels">Of each its <see cref="Member.FeatureLevel"/>; null where all are as the options say.</param>
-    public static async Task<HubMembers> StartAsync(
+    internal static async Task<HubMembers> StartAsync(
         IReadOnlyList<HubMember> addresses, IReadOnlyDictionary<NodeId, string> directories, CancellationToken stop, SequencerOptions? options = null,
         TimeSpan? electionTimeout = null, CertificateAuthority? authority = null, IReadOnlyList<int>? levels = null)
     {
@@ -159,7 +160,7 @@ public sealed class HubMembers : IAsyncDisposable
         try
         {
             // Together: a new hub is formed when all are there.
-            await Task.WhenAll(Members.Select(member => RestartAsync(member, stop)));
+            await Eventually.EndAsync(end => Task.WhenAll(Members.Select(member => RestartAsync(member, end))), "a new hub", stop);
             await Eventually.TrueAsync(() => Leader?.Store?.Progress.Cluster.IsNone == false, "a leader and a formed cluster", stop);
             return this;
         }
@@ -171,7 +172,7 @@ public sealed class HubMembers : IAsyncDisposable
     }
 
     /// <param name="configured">What the member is told of the others; by default the truth.</param>
-    public async Task RestartAsync(Member member, CancellationToken stop, IReadOnlyList<HubMember>? configured = null)
+    internal async Task RestartAsync(Member member, CancellationToken stop, IReadOnlyList<HubMember>? configured = null)
     {
         member.Directory = DataDirectory.Take(member.Path);
         member.Store = NodeStore.Open(member.Directory, StoreOptions.For(member.Node) with { MinFreeDiskBytes = MinFreeDiskBytes, FreeBytes = () => member.FreeBytes ?? long.MaxValue });
@@ -204,7 +205,7 @@ public sealed class HubMembers : IAsyncDisposable
             Members.Find(other => other.Node == node) is { Engine: not null } asked && Reaches(member.Node, node) ? new("test", asked.FeatureLevel) : null);
     }
 
-    private static PeerTransport Issue(CertificateAuthority authority, NodeId node)
+    internal static PeerTransport Issue(CertificateAuthority authority, NodeId node)
     {
         authority.IssueNode(node.Value, "hub", [], CertificateAuthority.DefaultLife).Dispose();
         string PathOf(string file) => System.IO.Path.Combine(authority.Directory, file);
@@ -265,7 +266,7 @@ public sealed class HubMembers : IAsyncDisposable
 
     /// <summary>Commits at the leader, trying again with the same bytes until the outcome is certain.</summary>
     /// <param name="deadline">As of <see cref="Eventually"/>.</param>
-    public async Task<CommitOutcome[]> CommitAsync(ReadOnlyMemory<byte>[] commands, CancellationToken stop, TimeSpan? deadline = null)
+    internal async Task<CommitOutcome[]> CommitAsync(ReadOnlyMemory<byte>[] commands, CancellationToken stop, TimeSpan? deadline = null)
     {
         CommitOutcome[]? outcomes = null;
         await Eventually.TrueAsync(

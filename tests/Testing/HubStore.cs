@@ -1,7 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -30,7 +30,7 @@ public sealed class HubStore : IDisposable
     /// <param name="onEntry">Hears of every entry that is applied, as bytes.</param>
     /// <param name="hotRows">Rows in memory; null for a few.</param>
     /// <param name="options">Of the store; null for one with little in memory.</param>
-    public HubStore(string path, OperationWindow? window = null, Action<byte[]>? onEntry = null, int? hotRows = null, NodeStoreOptions? options = null)
+    internal HubStore(string path, OperationWindow? window = null, Action<byte[]>? onEntry = null, int? hotRows = null, NodeStoreOptions? options = null)
     {
         _options = options ?? StoreOptions.For(NodeId.Parse("hub-0"));
         _options = _options with { HotRows = hotRows ?? _options.HotRows };
@@ -50,24 +50,24 @@ public sealed class HubStore : IDisposable
         }
     }
 
-    public NodeStore Store { get; private set; }
+    internal NodeStore Store { get; private set; }
 
-    public EntryApplier Applier { get; private set; }
+    internal EntryApplier Applier { get; private set; }
 
     public Commands Commands { get; }
 
     /// <summary>The leader's clock, which the test moves.</summary>
     public LogTime Now { get; set; } = new(1_700_000_000_000);
 
-    public LogIndex Index => Store.Progress.AppliedIndex;
+    internal LogIndex Index => Store.Progress.AppliedIndex;
 
     /// <summary>The last entry that was applied, as bytes.</summary>
     public byte[] LastEntry { get; private set; } = [];
 
-    public CommitOutcome ApplyOne(ReadOnlyMemory<byte> command) => Apply(command)[0];
+    internal CommitOutcome ApplyOne(ReadOnlyMemory<byte> command) => Apply(command)[0];
 
     /// <summary>Applies commands as one Raft entry.</summary>
-    public CommitOutcome[] Apply(params IReadOnlyList<ReadOnlyMemory<byte>> commands)
+    internal CommitOutcome[] Apply(params IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
         LastEntry = Entry(Store.Progress, commands);
         _onEntry?.Invoke(LastEntry);
@@ -95,7 +95,7 @@ public sealed class HubStore : IDisposable
     /// <summary>Gives a principal the rights of a policy, and no others.</summary>
     public ReadOnlyMemory<byte> Allow(string principal, string policy) => Commands.Put(Access, $"principal/{principal}", policy);
 
-    public byte[] Entry(StoreProgress progress, IReadOnlyList<ReadOnlyMemory<byte>> commands)
+    internal byte[] Entry(StoreProgress progress, IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
         var writer = new ByteWriter();
         EntryFormat.WriteHeader(writer, new(new(1, ++_proposal), Now, progress.Position.Revision, progress.Chain), commands.Count);
@@ -148,7 +148,7 @@ public sealed class HubStore : IDisposable
         Store.Publish(Store.Progress with { Position = position with { History = position.History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1) } });
     }
 
-    public StateHashes Hashes()
+    internal StateHashes Hashes()
     {
         using var view = Store.AcquireView();
         return StateHash.Compute(view, view, view.Position.Revision, CancellationToken.None);

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -9,7 +10,7 @@ public static class KeyspaceLog
     /// <summary>
     /// Revisions of one keyspace from a sequence on, at most <paramref name="max"/>; throws Corrupt at a gap in the sequence.
     /// </summary>
-    public static List<Revision> ReadRevisions(View view, KeyspaceId keyspace, KeyspaceSequence from, int max)
+    internal static List<Revision> ReadRevisions(View view, KeyspaceId keyspace, KeyspaceSequence from, int max)
     {
         var revisions = new List<Revision>();
         using var cursor = view.OpenKeyspaceLog(keyspace);

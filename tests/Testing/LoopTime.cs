@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Testing;
 
 /// <summary>Fake time that knows whether a loop waits for it to pass: by timers of the periods that the loop has.</summary>
 internal sealed class LoopTime(TimeSpan exact, TimeSpan jittered) : FakeTimeProvider

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -7,17 +8,17 @@ namespace Quicksilver.Testing;
 public static class Pages
 {
     /// <summary>The records [<paramref name="from"/>, <paramref name="to"/>) of a hub.</summary>
-    public static LogPage Of(HubStore hub, long from, long to)
+    internal static LogPage Of(HubStore hub, long from, long to)
     {
         var records = hub.Records();
         return Of(hub.Store.Progress, from, records.GetRange((int)from - 1, (int)(to - from)));
     }
 
-    public static LogPage Of(StoreProgress source, long from, IReadOnlyList<byte[]> records) => new(
+    internal static LogPage Of(StoreProgress source, long from, IReadOnlyList<byte[]> records) => new(
         PageStatus.Ok, source.Cluster, source.Position, source.Oldest, source.LogTime, TimeSpan.Zero, new(from), new(from + records.Count),
         Pack(records));
 
-    public static Payload Pack(IEnumerable<byte[]> records)
+    internal static Payload Pack(IEnumerable<byte[]> records)
     {
         var writer = new ByteWriter();
         foreach (var record in records)
@@ -28,7 +29,7 @@ public static class Pages
         return new(writer.ToArray());
     }
 
-    public static List<byte[]> Unpack(Payload payload)
+    internal static List<byte[]> Unpack(Payload payload)
     {
         var records = new List<byte[]>();
         var reader = new ByteReader(payload.Span);
@@ -55,13 +56,13 @@ public sealed class ForgedLog(ClusterUuid cluster, HistoryId history)
     public List<byte[]> Records { get; } = [];
 
     /// <summary>Only these; the log below must be one that the receiver has.</summary>
-    public StoreProgress Progress => new()
+    internal StoreProgress Progress => new()
     {
         Cluster = cluster, Position = new(LogId.Main, history, new(Records.Count)), Chain = _chain,
     };
 
     /// <summary>A log that goes on after records of a real one, for keyspaces that have a record among them.</summary>
-    public static ForgedLog After(StoreProgress source, IEnumerable<byte[]> records)
+    internal static ForgedLog After(StoreProgress source, IEnumerable<byte[]> records)
     {
         var log = new ForgedLog(source.Cluster, source.Position.History);
         foreach (var bytes in records)
@@ -132,5 +133,5 @@ public sealed class ForgedLog(ClusterUuid cluster, HistoryId history)
         return this;
     }
 
-    public LogPage Page(long from = 1) => Pages.Of(Progress, from, Records.Skip((int)from - 1).ToList());
+    internal LogPage Page(long from = 1) => Pages.Of(Progress, from, Records.Skip((int)from - 1).ToList());
 }

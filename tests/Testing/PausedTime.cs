@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Testing;
 
 /// <summary>
 /// Fake time that can go on to the end of a pause that somebody makes, and by no more: however long this machine takes for what is on its

@@ -17,12 +17,12 @@ public sealed class ReplicaStore : IDisposable
         });
     }
 
-    public NodeStore Store { get; }
+    internal NodeStore Store { get; }
 
     /// <summary>Free space of its disk; null for as much as it likes.</summary>
     public long? FreeBytes { get; set; }
 
-    public StateHashes Hashes()
+    internal StateHashes Hashes()
     {
         using var view = Store.AcquireView();
         return StateHash.Compute(view, view, view.Position.Revision, CancellationToken.None);

@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
@@ -40,14 +41,14 @@ public sealed class SnapshotRegion : IDisposable
 
     public static string ValueOf(string key) => key.PadRight(ValueBytes, '.');
 
-    public static Subscription Only(params string[] patterns) =>
+    internal static Subscription Only(params string[] patterns) =>
         Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription : throw new ArgumentException(problem);
 
     public static string[] OwnedBy(string node, KeyspaceId? keyspace = null) =>
         [.. Keys.Where(key => node == (SlotId.Of(keyspace ?? HubStore.Flags, Encoding.UTF8.GetBytes(key)).Value < Limits.SlotCount / 2 ? "eu-a" : "eu-b"))];
 
     /// <summary>Those of <see cref="Keys"/> whose values a store has. Throws if one has no row, or a row that does not stand for its value.</summary>
-    public static string[] ValuesIn(NodeStore store, KeyspaceId? keyspace = null)
+    internal static string[] ValuesIn(NodeStore store, KeyspaceId? keyspace = null)
     {
         using var view = store.AcquireView();
         return [.. Keys.Where(key =>
@@ -58,7 +59,7 @@ public sealed class SnapshotRegion : IDisposable
     }
 
     /// <summary>Replaces the bytes of a row.</summary>
-    public static void Overwrite(NodeStore store, KeyspaceId keyspace, string key, ReadOnlySpan<byte> row)
+    internal static void Overwrite(NodeStore store, KeyspaceId keyspace, string key, ReadOnlySpan<byte> row)
     {
         var batch = new WriteBatchBuilder();
         batch.Put(store.Database.FamilyId(ColumnFamily.Data), KeptRows.KeyOf(keyspace, Encoding.UTF8.GetBytes(key)), row);
@@ -74,17 +75,17 @@ public sealed class SnapshotRegion : IDisposable
     }
 
     /// <summary>A store without a region names <c>eu</c> too, as an embedded replica there does.</summary>
-    public static ReplicaIdentity IdentityOf(NodeStore store) => new(store.Options.Node, store.Options.Region ?? RegionName.Parse("eu"), "");
+    internal static ReplicaIdentity IdentityOf(NodeStore store) => new(store.Options.Node, store.Options.Region ?? RegionName.Parse("eu"), "");
 
-    public static SnapshotSource SourceOf(NodeStore store, int sampleBytes = 16 << 20) =>
+    internal static SnapshotSource SourceOf(NodeStore store, int sampleBytes = 16 << 20) =>
         new(store.Options.Node, store, null, new() { MaxBlockBytes = 5_000, SampleBytes = sampleBytes }, TimeProvider.System);
 
-    public static Task<IncomingSnapshot> ReceiveAsync(
+    internal static Task<IncomingSnapshot> ReceiveAsync(
         NodeStore store, ISnapshotSource source, NodeId from, CancellationToken stop, Subscription? wanted = null, Subscription? held = null) =>
         new SnapshotDownload(IdentityOf(store), store, NullLogger.Instance).ReceiveAsync(source, from, isOfUse: null, stop, wanted, held);
 
     /// <summary>Installs a snapshot of another store, or adds its keyspaces to <paramref name="held"/>.</summary>
-    public static async Task<SnapshotHeader> CopyAsync(NodeStore from, NodeStore to, CancellationToken stop, Subscription? wanted = null, Subscription? held = null)
+    internal static async Task<SnapshotHeader> CopyAsync(NodeStore from, NodeStore to, CancellationToken stop, Subscription? wanted = null, Subscription? held = null)
     {
         using var source = SourceOf(from);
         using var snapshot = await ReceiveAsync(to, source, from.Options.Node, stop, wanted, held);
@@ -104,7 +105,7 @@ public sealed class SnapshotRegion : IDisposable
 
     /// <param name="region">Null for a store that keeps every value.</param>
     /// <param name="directory">Null for the node's name.</param>
-    public NodeStore Open(string node, string? region = "eu", string? directory = null)
+    internal NodeStore Open(string node, string? region = "eu", string? directory = null)
     {
         var taken = DataDirectory.Take(PathOf(directory ?? node));
         var store = NodeStore.Open(taken, StoreOptions.For(NodeId.Parse(node)) with
@@ -116,14 +117,14 @@ public sealed class SnapshotRegion : IDisposable
     }
 
     /// <summary>A node of <c>eu</c> with a snapshot of the hub.</summary>
-    public async Task<NodeStore> JoinAsync(string node, CancellationToken stop)
+    internal async Task<NodeStore> JoinAsync(string node, CancellationToken stop)
     {
         var store = Open(node);
         await CopyAsync(Hub.Store, store, stop);
         return store;
     }
 
-    public void Close(NodeStore store)
+    internal void Close(NodeStore store)
     {
         store.Dispose();
         _open.Remove(store, out var directory);

@@ -10,8 +10,8 @@ namespace Quicksilver.Testing;
 public static class StoreOptions
 {
     /// <summary>Few rows, so that some also have to leave the memory, and the least that a cache of blocks may have.</summary>
-    public static NodeStoreOptions For(NodeId node) => new() { Node = node, HotRows = 200, BlockCacheBytes = 8L << 20 };
+    internal static NodeStoreOptions For(NodeId node) => new() { Node = node, HotRows = 200, BlockCacheBytes = 8L << 20 };
 
     /// <summary>With a disk whose free space the test sets.</summary>
-    public static NodeStoreOptions For(NodeId node, Func<long> freeBytes) => For(node) with { FreeBytes = freeBytes };
+    internal static NodeStoreOptions For(NodeId node, Func<long> freeBytes) => For(node) with { FreeBytes = freeBytes };
 }

@@ -1,5 +1,5 @@
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

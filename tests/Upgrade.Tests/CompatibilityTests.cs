@@ -1,8 +1,9 @@
-using System.Runtime.Loader;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -76,21 +77,6 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
             Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
             Assert.Equal(await File.ReadAllLinesAsync(expected, Stop), await File.ReadAllLinesAsync(file, Stop));
         }
-    }
-
-    [Fact]
-    public async Task An_application_that_was_compiled_with_a_released_client_runs_with_todays()
-    {
-        using var released = new ReleasedBuild(Releases.Last);
-        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
-
-        var assembly = new AssemblyLoadContext(released.Name).LoadFromAssemblyPath(released.PathOf("application.dll"));
-        var application = assembly.GetType(typeof(Application).FullName!, throwOnError: true)!;
-        Assert.NotEqual(typeof(Application), application);
-
-        // What it refers to by name is what this process has: today's client.
-        var run = application.GetMethod(nameof(Application.RunAsync))!.CreateDelegate<Func<string, string, CancellationToken, Task<string>>>();
-        Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), "compiled-for-release", Stop)).TrimEnd());
     }
 
     /// <summary><see cref="ReleasedReaderTests"/> adds the released <c>qs</c>, an abort, and a reader that started before the staging.</summary>

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Quicksilver.Cluster.Tests.Joining;
+using Quicksilver.Processes.Tests.Joining;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;

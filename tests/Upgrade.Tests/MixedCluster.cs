@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;

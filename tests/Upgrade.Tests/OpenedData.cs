@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Cluster;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Contracts;
 using Quicksilver.Testing;
 
@@ -15,9 +16,9 @@ public sealed class OpenedData : IAsyncDisposable
     /// <param name="Verification">How all nodes compared before anything was written.</param>
     /// <param name="Nodes">What they said of themselves when the hub had raised its level.</param>
     /// <param name="First">The first write.</param>
-    public sealed record Opened(ReleasedBuild Build, DevelopmentProcess Cluster, Verification Verification, IReadOnlyList<NodeStatus> Nodes, CommitResult First);
+    internal sealed record Opened(ReleasedBuild Build, DevelopmentProcess Cluster, Verification Verification, IReadOnlyList<NodeStatus> Nodes, CommitResult First);
 
-    public Task<Opened> OfAsync(string build, CancellationToken stop)
+    internal Task<Opened> OfAsync(string build, CancellationToken stop)
     {
         lock (_opened)
         {
@@ -53,7 +54,7 @@ public sealed class OpenedData : IAsyncDisposable
             () => inspector.VerifyAsync(stop), "three nodes that can be compared", stop, seen => seen.Nodes.Count == 3 && seen.Nodes.All(node => node.Problem is null));
         var nodes = (await Eventually.AnswerAsync(
             () => inspector.StatusAsync(stop), "three nodes and a raised hub", stop,
-            seen => seen.Nodes.Count == 3 && seen.Nodes.Any(node => node.FeatureLevel >= Model.FeatureLevels.Baseline))).Nodes;
+            seen => seen.Nodes.Count == 3 && seen.Nodes.Any(node => node.FeatureLevel >= Core.FeatureLevels.Baseline))).Nodes;
         await using var client = cluster.Connect("hub", Eventually.Deadline);
         return new(build, cluster, verification, nodes, await client.Catalog.CreateAsync("first", cancellation: stop));
     }

@@ -1,5 +1,6 @@
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Storage;

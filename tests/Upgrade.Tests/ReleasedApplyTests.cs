@@ -1,4 +1,4 @@
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 

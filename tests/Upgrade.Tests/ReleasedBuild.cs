@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Reflection;
 using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -65,12 +66,6 @@ public sealed class ReleasedBuild : IDisposable
 
     /// <summary>What its <c>qs export</c> wrote, a file for each keyspace.</summary>
     public IReadOnlyList<string> Exports => Directory.GetFiles(Sub("data", "exports"));
-
-    /// <summary>File names of its assemblies that were packages.</summary>
-    public IReadOnlyList<string> Libraries => File.ReadAllLines(Path.Combine(s_folder, Name, "libraries.txt"));
-
-    /// <summary>The file with the accepted differences from its public API; null if there are none.</summary>
-    public string? ApiSuppressions => Path.Combine(s_folder, Name, "api-suppressions.xml") is var path && File.Exists(path) ? path : null;
 
     /// <summary>
     /// Whether a build has certificates, rights, guards, large values, history reads and backups: all have but the first.

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -3,7 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Cluster;
+using Quicksilver.Processes.Tests;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

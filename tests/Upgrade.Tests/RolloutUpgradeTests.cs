@@ -1,6 +1,6 @@
-using Quicksilver.Client;
-using Quicksilver.Cluster.Tests;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Processes.Tests;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;

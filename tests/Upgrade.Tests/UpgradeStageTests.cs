@@ -107,7 +107,7 @@ public sealed class UpgradeStageTests
             await InspectAsync(mixed, null, released, stage);
 
             var after = await cluster.StatusAsync(leader, Stop);
-            var isStable = before.RaftRole == Contracts.RaftRole.Leader && after.Term == before.Term;
+            var isStable = before.RaftRole == Quicksilver.Client.RaftRole.Leader && after.Term == before.Term;
             TestContext.Current.TestOutputHelper?.WriteLine(
                 $"{stage}: {(isStable ? "all nodes serve" : "the leader changed during the checks")}");
             if (isStable)

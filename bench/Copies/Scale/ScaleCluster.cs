@@ -2,6 +2,7 @@ using System.Diagnostics;
 using HdrHistogram;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Testing;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 using static Quicksilver.Copies.ScaleCluster;
 

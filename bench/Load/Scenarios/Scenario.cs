@@ -1,6 +1,7 @@
 using HdrHistogram;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Load;

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -88,7 +90,7 @@ internal sealed class QuicksilverFleet(FleetOptions options, bool atGateway, Tim
         {
             Certificate = _cluster.Administrator,
         };
-        return (await inspector.StatusAsync(stop)).Nodes.FirstOrDefault(node => node.RaftRole == Contracts.RaftRole.Leader)?.Node.Value;
+        return (await inspector.StatusAsync(stop)).Nodes.FirstOrDefault(node => node.RaftRole == Quicksilver.Client.RaftRole.Leader)?.Node.Value;
     }
 
     public async ValueTask DisposeAsync()

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Local;
 using Quicksilver.Model;
 
@@ -29,7 +31,7 @@ internal sealed class QuicksilverPropagator(string executable, bool hasTls, Time
 
         await _cluster.ReadyAsync(_cluster.Layout.Nodes.Select(node => node.Node), TimeSpan.FromSeconds(60), stop);
         var inspector = new ClusterInspector([.. _cluster.Layout.Nodes.Select(node => node.Gateway)], time, NullLoggerFactory.Instance) { Certificate = Certificate };
-        var leader = (await inspector.StatusAsync(stop)).Nodes.First(node => node.RaftRole == Contracts.RaftRole.Leader).Node.Value;
+        var leader = (await inspector.StatusAsync(stop)).Nodes.First(node => node.RaftRole == Quicksilver.Client.RaftRole.Leader).Node.Value;
         _hub = Connect(_cluster[leader].Gateway);
         _region = Connect(_cluster["eu-0"].Gateway);
         await _hub.Catalog.CreateAsync("p", cancellation: stop);

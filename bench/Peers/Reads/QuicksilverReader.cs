@@ -1,4 +1,5 @@
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Load;
 using Quicksilver.Model;
 

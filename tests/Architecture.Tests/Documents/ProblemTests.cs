@@ -1,6 +1,8 @@
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -11,7 +11,7 @@ public sealed partial class VersionTests
 {
     private static readonly string[] s_pagesWithHistory =
     [
-        "CHANGELOG.md", "docs/upgrade.md", "docs/reference/older-upgrades.md", "docs/internals/log-format.md",
+        "CHANGELOG.md", "docs/upgrade.md", "docs/internals/log-format.md",
         "docs/internals/snapshot-format.md", "tests/Upgrade.Tests/Released/README.md",
     ];
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Quicksilver.Client;
 using Quicksilver.Configuration;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Architecture.Tests.Reference;
 

@@ -12,7 +12,7 @@ internal static partial class SourcePage
     {
         var rows =
             from source in Sources()
-            where source.Project != "Client"
+            where source.Project != "Core"
             from found in Instrument().Matches(source.Text)
             let kind = found.Groups["kind"].Value.ToLowerInvariant()
             let unit = Regex.Match(found.Value, "unit: \"(\\w+)\"").Groups[1].Value switch { "s" => "_seconds", "By" => "_bytes", _ => "" }
@@ -25,7 +25,7 @@ internal static partial class SourcePage
         return new Page(
                 "Metrics",
                 "The meter `Quicksilver`, with the names of `/metrics`. Each metric has the labels `otel_scope_node` and `otel_scope_region`. "
-                + "[Monitoring](../monitoring.md) shows how to collect them. The .NET client has [its own](../client-reference.md#health-checks-and-metrics).")
+                + "[Monitoring](../monitoring.md) shows how to collect them. The .NET client has [its own](client-reference.md#health-checks-and-metrics).")
             .Table(["metric", "type", "meaning"], rows.OrderBy(row => row[0], StringComparer.Ordinal));
     }
 

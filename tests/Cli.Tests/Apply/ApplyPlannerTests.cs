@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Cli.Apply;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -8,7 +8,7 @@ using System.Text.Json;
 using Amazon.S3;
 using Quicksilver.Cli.Blobs;
 using Quicksilver.Cli.Tests.Live;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Operator;
@@ -131,7 +131,7 @@ public sealed class CertificateAdviceTests : IClassFixture<CertificateAdviceTest
     /// <summary>Runs the advice, and checks that the holder works again.</summary>
     private async Task<PeerCertificate> FollowAsync(Holder holder, string origin, string advice)
     {
-        var (hosts, printed) = (CertificateSigning.HostsOf(PeerCertificate.ReadAll(holder.File)[0]), "");
+        var (hosts, printed) = (CertificateFields.HostsOf(PeerCertificate.ReadAll(holder.File)[0]), "");
         foreach (var command in CommandsIn(advice))
         {
             if (command.Split(' ') is ["rm", var file])
@@ -151,7 +151,7 @@ public sealed class CertificateAdviceTests : IClassFixture<CertificateAdviceTest
         var after = PeerCertificate.Load(CertificateFiles.Of(holder.File), Now);
         await (holder.Node?.Role == NodeRole.Hub ? _hub.RestartAsync() : Task.CompletedTask);
         Assert.Null(_hub.Node.Settings.Transport!.Current.ProblemOf(after.Own, after.Between, Now));
-        Assert.Equal(hosts, CertificateSigning.HostsOf(after.Own));
+        Assert.Equal(hosts, CertificateFields.HostsOf(after.Own));
         Assert.Equal(
             origin == nameof(CertificateOrigin.Unspecified) ? nameof(CertificateOrigin.ByHand) : origin,
             new HeldCertificate(after.Own, holder.File).Origin.ToString());

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -16,7 +17,7 @@ public abstract class SigningHub(int network) : IAsyncLifetime
 
     public ShiftedTime Clock { get; } = new();
 
-    public NodeHost Node => _node!;
+    internal NodeHost Node => _node!;
 
     public string Address => $"127.{network}.0.1";
 
@@ -51,17 +52,17 @@ public abstract class SigningHub(int network) : IAsyncLifetime
         _node = null;
     }
 
-    public NodeSettings SettingsOf(string machine) =>
+    internal NodeSettings SettingsOf(string machine) =>
         SettingsReader.Read(SettingsFile.Read(PathOf($"{machine}/settings.json")).Values, "Production").Nodes[0] with
         {
             HotRows = LiveCluster.HotRows, Patience = Eventually.Deadline,
         };
 
-    public static Task<NodeHost> StartAsync(NodeSettings settings, TimeProvider time) =>
+    internal static Task<NodeHost> StartAsync(NodeSettings settings, TimeProvider time) =>
         NodeHost.StartAsync(settings, time, logging => logging.SetMinimumLevel(LogLevel.None), TestContext.Current.CancellationToken);
 
     /// <summary>Sets up the first machine of a region, without starting its node.</summary>
-    public async Task<NodeSettings> JoinAsync(string region)
+    internal async Task<NodeSettings> JoinAsync(string region)
     {
         var token = (await RunAsync($"qs invite --region {region}")).Split(' ')[2];
         await RunAsync($"quicksilver join {token} --address 127.{network}.0.{++_machines} --host lb.test --directory {PathOf(region)}");

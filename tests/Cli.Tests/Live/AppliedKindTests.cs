@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Tests.Live;
 

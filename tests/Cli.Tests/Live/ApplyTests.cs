@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -254,7 +255,7 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
 
         await WriteAsync(2);
         Assert.Contains("--in-parts", (await QsAsync(ExitCodes.Usage, "apply", args)).Errors, StringComparison.Ordinal);
-        Assert.EndsWith("in 251 transactions\n", (await QsAsync(0, "apply", [.. args, "--in-parts"])).Output, StringComparison.Ordinal);
+        Assert.EndsWith("in 251 transactions.\n", (await QsAsync(0, "apply", [.. args, "--in-parts"])).Output, StringComparison.Ordinal);
         await QsAsync(0, "plan", [.. args, "--check"]);
     }
 

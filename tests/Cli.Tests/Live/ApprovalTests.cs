@@ -2,7 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Cli.Tests.Live;

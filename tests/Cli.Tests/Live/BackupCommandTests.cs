@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests.Live;

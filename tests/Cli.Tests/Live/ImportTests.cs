@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Testing;
 using static Quicksilver.Cli.Wording.English;
 

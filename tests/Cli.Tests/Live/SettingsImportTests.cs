@@ -114,7 +114,7 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
         const string Text = "A=`one\ntwo`\nB=`\nC=3`\n";
         var keyspace = await node.KeyspaceAsync();
         Assert.Contains("add --format env", (await ImportAsync(keyspace, Text)).Errors, StringComparison.Ordinal);
-        Assert.Equal(["one\ntwo", "`", "3`"], Model.EnvFile.Parse(Text).Select(key => key.Value));
+        Assert.Equal(["one\ntwo", "`", "3`"], Core.EnvFile.Parse(Text).Select(key => key.Value));
     }
 
     [Fact]

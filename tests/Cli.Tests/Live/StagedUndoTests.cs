@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

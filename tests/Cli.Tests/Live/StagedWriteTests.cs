@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.Streams;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

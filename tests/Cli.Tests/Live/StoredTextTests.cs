@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

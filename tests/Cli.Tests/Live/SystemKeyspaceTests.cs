@@ -1,5 +1,6 @@
 using System.Net;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests.Live;

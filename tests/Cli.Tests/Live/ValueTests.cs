@@ -72,7 +72,7 @@ public sealed class ValueTests(LiveNode node)
 
     [Fact]
     public async Task Status_shows_the_feature_level() => Assert.Contains(
-        $"\"featureLevel\":{Model.FeatureLevels.Supported},", (await node.QsAsync("status", "--json")).Output, StringComparison.Ordinal);
+        $"\"featureLevel\":{Core.FeatureLevels.Supported},", (await node.QsAsync("status", "--json")).Output, StringComparison.Ordinal);
 
     [Fact]
     public async Task Status_shows_what_uses_the_disk()

@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Operator;
@@ -110,20 +111,21 @@ public sealed class BackupAccessTests : IAsyncDisposable
         await AdministerAsync("replication pause --node eu --for 10m", "eu");
         partly = await RunInPodAsync(secret, "backup", _directory.Sub("backup"), "--newest", "--timeout", "3");
         Assert.Contains("may have later writes", partly.Errors, StringComparison.Ordinal);
-        Assert.Equal(ExitCodes.Error, partly.ExitCode);
+        Assert.Equal(ExitCodes.Differs, partly.ExitCode);
 
         await _live.StartAsync("eu-1", Stop);
-        const string Stale = "qs: warning: eu-1 is not in sync with a leader of the hub, so the hub may have later writes than the backup.";
+        var stale = $"qs: The backup is complete up to revision {last}, but eu-1 is not in sync with a leader of the hub, "
+            + "which may have later writes. Unless the hub is lost, back up a node that is in sync.";
         Assert.True((await SettleAsync(secret)).Secret.IsSameAs(secret));
-        Assert.Equal(last, await BackUpAsync(secret, errors: Stale));
+        Assert.Equal(last, await BackUpAsync(secret, errors: stale));
         Assert.True(_live["eu"].Status.Position.Revision.Value < last);
         var fallback = await SettleAsync(Deleted);
         Assert.NotNull(fallback.Warning);
-        Assert.Equal(last, await BackUpAsync(fallback.Secret, errors: Stale));
+        Assert.Equal(last, await BackUpAsync(fallback.Secret, errors: stale));
 
         // This backup is from before the principal existed.
         await AdministerAsync("replication resume --node eu", "eu");
-        await RestoreAsync("early", "restored");
+        await RestoreAsync("early", "restored", " --accept-loss");
         await Task.WhenAll(_sources.Select(node => _live.LevelAsync(node, Stop)));
         Assert.False((await SettleAsync(fallback.Secret)).Secret.HasCertificate);
         secret = (await SettleAsync(secret)).Secret;
@@ -153,7 +155,7 @@ public sealed class BackupAccessTests : IAsyncDisposable
     {
         var run = await RunInPodAsync(secret, "backup", _directory.Sub(place), "--follow-restore", "--newest", "--json", "--timeout", "60");
         Assert.Equal(errors, run.Errors.TrimEnd());
-        Assert.Equal(ExitCodes.Ok, run.ExitCode);
+        Assert.Equal(errors.Length == 0 ? ExitCodes.Ok : ExitCodes.Differs, run.ExitCode);
         return JsonElement.Parse(run.Output).GetProperty("revision").GetInt64();
     }
 

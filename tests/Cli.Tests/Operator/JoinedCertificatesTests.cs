@@ -1,5 +1,5 @@
 using System.Text;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Operator;
 using Quicksilver.Testing;
 

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Operator;
 using Quicksilver.Testing;

@@ -1,5 +1,7 @@
 using Quicksilver.Cli.Shards;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;

@@ -1,6 +1,8 @@
 using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using static Quicksilver.Cli.Tests.FakeRegion;
 

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quicksilver.Cli.Shards;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Tests;

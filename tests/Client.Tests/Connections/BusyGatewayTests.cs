@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Client.Tests;

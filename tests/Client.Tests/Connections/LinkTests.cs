@@ -4,7 +4,7 @@ using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Runtime;
 using Orleans.Runtime.Messaging;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

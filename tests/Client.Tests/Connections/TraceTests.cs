@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client.Tests;

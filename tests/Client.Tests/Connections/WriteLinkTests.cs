@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Core.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

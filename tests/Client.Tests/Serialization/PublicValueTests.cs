@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Serialization;
 using Orleans.Storage;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using JsonConvert = Newtonsoft.Json.JsonConvert;
 
@@ -21,17 +21,8 @@ public sealed partial class PublicValueTests
     private static readonly IServiceProvider s_orleans =
         Host.CreateEmptyApplicationBuilder(null).UseOrleans(silo => silo.UseLocalhostClustering()).Build().Services;
 
-    /// <summary>These are parts of a running connection or trace. No call of the client takes or returns them.</summary>
-    private static readonly Type[] s_bound =
-    [
-        typeof(LinkSession), typeof(Probe), typeof(GatewayHello), typeof(GatewayLinkOptions), typeof(MergedOutcomes), typeof(GuardedSpan),
-        typeof(TraceOrigin),
-    ];
-
-    private static readonly Dictionary<string, Type> s_types = new[] { typeof(Entry), typeof(Key), typeof(NodeStatus) }
-        .SelectMany(type => type.Assembly.ExportedTypes)
+    private static readonly Dictionary<string, Type> s_types = typeof(Key).Assembly.ExportedTypes
         .Where(type => type is { IsValueType: true, IsEnum: false, IsByRefLike: false } || type.GetMethod("<Clone>$") is not null)
-        .Except(s_bound)
         .ToDictionary(type => type.FullName!, type => type.IsGenericTypeDefinition ? type.MakeGenericType(typeof(Row)) : type);
 
     private static readonly JsonSerializerOptions s_snakeCase = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };

@@ -16,7 +16,7 @@ public sealed class RowHeadTests
         + "AMkAw+DgIOggQAMz4CHoAA3gwQEhAAHg4CDoIEADNOAh6AAR4MEBIQAHAcMAyQDD4ODgQQEh6CDoAAHgIegAAQEB4CHoAAHg4OA=";
 
     private static readonly Serializer s_serializer = new ServiceCollection()
-        .AddSerializer(types => types.AddAssembly(typeof(Entry).Assembly).AddAssembly(typeof(Key).Assembly))
+        .AddSerializer(types => types.AddAssembly(typeof(GatewayTransport).Assembly))
         .BuildServiceProvider().GetRequiredService<Serializer>();
 
     [Fact]

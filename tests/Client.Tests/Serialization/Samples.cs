@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Reflection;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client.Tests;

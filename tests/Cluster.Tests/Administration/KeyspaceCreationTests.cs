@@ -1,7 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
+using Quicksilver.Core.Tests;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>
 /// Goal: a program that needs a keyspace goes on as soon as the keyspace exists, whichever call has created it.
@@ -37,7 +39,7 @@ public sealed class KeyspaceCreationTests : IAsyncDisposable
     [Theory]
     [InlineData(ReadStatus.KeyspaceNotFound)]
     [InlineData(ReadStatus.Invalid)]
-    public async Task The_outcome_stays_unknown_if_the_keyspace_is_not_found_afterwards(ReadStatus afterwards)
+    internal async Task The_outcome_stays_unknown_if_the_keyspace_is_not_found_afterwards(ReadStatus afterwards)
     {
         var e = await Assert.ThrowsAsync<QuicksilverException>(
             () => EnsureAsync([ReadStatus.KeyspaceNotFound, afterwards], CommitOutcome.Unknown, CommitOutcome.Denied("no right")));

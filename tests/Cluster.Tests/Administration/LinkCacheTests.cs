@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>Goal: a link is shared, stays while it is used, and is closed when idle. Method: links that are never started, and a fake clock.</summary>
 public sealed class LinkCacheTests

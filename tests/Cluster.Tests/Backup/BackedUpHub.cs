@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>The store of a hub with a write each second, and a directory with its backup.</summary>
 internal sealed class BackedUpHub : IDisposable

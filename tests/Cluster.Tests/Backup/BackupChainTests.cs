@@ -1,9 +1,10 @@
 using CsCheck;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>
 /// Goal: after a run that succeeds, the backup can be restored to the revision that the run names. Method: runs on a real store between

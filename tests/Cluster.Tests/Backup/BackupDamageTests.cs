@@ -1,7 +1,7 @@
 using Quicksilver.Model;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>Goal: a backup that passes the check can be restored. Method: damages each kind of file at each of its bytes.</summary>
 public sealed class BackupDamageTests : IDisposable

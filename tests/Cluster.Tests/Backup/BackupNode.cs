@@ -1,10 +1,10 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>A node without its silo: answers whoever backs up its store, a little at a time, with the sources that every node has.</summary>
 internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDisposable

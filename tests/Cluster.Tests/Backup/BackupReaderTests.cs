@@ -1,7 +1,8 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>
 /// Goal: a restore gives what there was at the time that was asked for, or says why it cannot, and a check finds what cannot be restored. Method: backups of a

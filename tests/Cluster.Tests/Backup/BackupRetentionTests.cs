@@ -1,7 +1,6 @@
-using Quicksilver.Model;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>Goal: a backup stays bounded, and every time that is to be kept can be restored. Method: backups of a real store with one revision each second.</summary>
 public sealed class BackupRetentionTests : IDisposable
@@ -13,10 +12,10 @@ public sealed class BackupRetentionTests : IDisposable
     private BackupDirectory Place => new(_hub.Backup);
 
     private int Prune(int keepSeconds, long now) =>
-        BackupRetention.Prune(Place, TimeSpan.FromSeconds(keepSeconds), TimeOf(now), Model.TimeCorrections.None, Stop);
+        BackupRetention.Prune(Place, TimeSpan.FromSeconds(keepSeconds), TimeOf(now), Core.TimeCorrections.None, Stop);
 
     private bool IsFullDue(long now) =>
-        BackupRetention.IsFullDue(Place, TimeSpan.FromSeconds(20), TimeOf(now), Model.TimeCorrections.None, Stop);
+        BackupRetention.IsFullDue(Place, TimeSpan.FromSeconds(20), TimeOf(now), Core.TimeCorrections.None, Stop);
 
     [Fact]
     public async Task Scheduled_runs_keep_every_time_of_the_period_and_few_files()

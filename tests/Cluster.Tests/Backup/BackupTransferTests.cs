@@ -1,8 +1,9 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>
 /// Goal: a run adds to a backup what belongs to it and nothing else, however slow the storage is, and after runs that were broken off. Method: the sources of

@@ -1,11 +1,12 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>
 /// Goal: wherever the files of a backup begin and end, every revision restores to a whole list. Method: a real store gets three lists by

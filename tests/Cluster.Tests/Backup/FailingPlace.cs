@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>A backup directory on a volume that becomes full, or whose writer is killed.</summary>
 /// <param name="limitOf">The number of bytes after which the run fails, when it writes the file of that name.</param>

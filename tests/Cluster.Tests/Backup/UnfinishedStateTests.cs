@@ -1,8 +1,8 @@
 using Quicksilver.Model;
 using Quicksilver.Testing;
-using static Quicksilver.Client.Tests.Backup.BackedUpHub;
+using static Quicksilver.Cluster.Tests.Backup.BackedUpHub;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>
 /// Goal: a run resumes the state that an earlier one did not finish, and the backup is right whatever that one has left. Method: runs on

@@ -1,6 +1,7 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests.Backup;
+namespace Quicksilver.Cluster.Tests.Backup;
 
 /// <summary>A backup in a directory that behaves like blob storage: it counts what is read, has an archive tier, and can fail in the middle of a file.</summary>
 internal sealed class WatchedPlace(string path) : IBackupPlace

@@ -3,9 +3,12 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans;
 using Orleans.Serialization;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>
 /// Goal: everything that travels in a grain call arrives as it was sent. Method: samples of every serializable type through
@@ -224,14 +227,18 @@ public sealed class SerializerTests : IDisposable
         Details = [Status], Silent = ["eu-2"],
     };
 
-    private readonly ServiceProvider _services = new ServiceCollection().AddSerializer(serializer =>
-        serializer.AddAssembly(typeof(Revision).Assembly).AddAssembly(typeof(NodeStatus).Assembly)).BuildServiceProvider();
+    private readonly ServiceProvider _services =
+        new ServiceCollection().AddSerializer(serializer => serializer.AddAssembly(typeof(IHubGrain).Assembly)).BuildServiceProvider();
 
     private Serializer Serializer => _services.GetRequiredService<Serializer>();
 
-    private static IEnumerable<Type> SerializableTypes => new[] { typeof(Revision).Assembly, typeof(NodeStatus).Assembly }
-        .SelectMany(assembly => assembly.GetTypes())
-        .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>() is not null);
+    private static IEnumerable<Type> SerializableTypes => new[] { typeof(Revision), typeof(NodeStatus), typeof(LogPage), typeof(IHubGrain) }
+        .SelectMany(type => type.Assembly.GetTypes())
+        .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not null);
+
+    /// <summary>PublicValueTests makes samples of the results and options of the client, which surrogates carry in part.</summary>
+    private static bool IsOfApplications(Type type) =>
+        type.Namespace == "Quicksilver.Client" && (type.IsVisible || type.Name.Contains("Surrogate", StringComparison.Ordinal));
 
     private static FieldInfo[] Fields(Type type) =>
         Array.FindAll(type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic), field => !field.IsDefined(typeof(NonSerializedAttribute)));
@@ -273,7 +280,7 @@ public sealed class SerializerTests : IDisposable
     [Fact]
     public void There_is_a_sample_of_every_serializable_type_and_of_every_field()
     {
-        foreach (var type in SerializableTypes.Where(type => !type.IsAssignableTo(typeof(Exception))))
+        foreach (var type in SerializableTypes.Where(type => !type.IsAssignableTo(typeof(Exception)) && !IsOfApplications(type)))
         {
             var samples = Samples.Where(sample => sample.GetType() == type).ToList();
             Assert.True(samples.Count > 0, $"There is no sample of {type}.");
@@ -288,7 +295,7 @@ public sealed class SerializerTests : IDisposable
     [Fact]
     public void Every_serializable_type_has_an_alias_of_its_own_so_that_it_can_be_renamed()
     {
-        var aliases = SerializableTypes.Select(type => type.GetCustomAttribute<AliasAttribute>()?.Alias ?? $"none: {type}").ToList();
+        var aliases = SerializableTypes.Select(type => type.GetCustomAttribute<AliasAttribute>(inherit: false)?.Alias ?? $"none: {type}").ToList();
         Assert.All(aliases, alias => Assert.StartsWith("qs.", alias, StringComparison.Ordinal));
         Assert.Equal(aliases.Count, aliases.Distinct().Count());
     }

@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>Goal: a walk names each node that should be there and is not, with the true reason. Method: answers of gateways that disagree.</summary>
 public sealed class AbsentNodesTests

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>Goal: the time limits of silent gateways overlap. Method: ports that accept connections and never answer.</summary>
 public sealed class ClusterWalkTests

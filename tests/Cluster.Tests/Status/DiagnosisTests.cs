@@ -1,7 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cluster.Tests;
 
 /// <summary>Goal: what is wrong is said, and nothing where all is in order. Method: a table of clusters.</summary>
 public sealed class DiagnosisTests

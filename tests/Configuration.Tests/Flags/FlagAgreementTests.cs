@@ -6,9 +6,9 @@ using CsCheck;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.FeatureManagement;
+using Quicksilver.Core;
 using Quicksilver.Dashboard;
 using Quicksilver.FeatureManagement;
-using Quicksilver.Flags;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 using Quicksilver.Cli.Import;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Configuration.Tests;
 

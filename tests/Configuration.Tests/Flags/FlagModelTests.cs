@@ -7,7 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Time.Testing;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Configuration.Tests;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Configuration.Tests;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 using Semver;
 
 namespace Quicksilver.Configuration.Tests;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Quicksilver.Flags;
+using Quicksilver.FeatureManagement;
 
 namespace Quicksilver.Configuration.Tests;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -91,7 +92,7 @@ public sealed class KillSwitchTests : IDisposable
         }
 
         var cluster = LiveCluster.Create(hubs: 1, proxied: true, Secure, _log);
-        cluster.Verbose.Add("Quicksilver.Hosting.UpstreamLink");
+        cluster.Verbose.Add("Quicksilver.Replica.UpstreamLink");
         await cluster.StartAsync("hub", Stop);
         await cluster.StartAsync("eu", Stop);
         foreach (var (node, standby) in new[] { ("eu-1", "hub"), ("eu-2", "eu-1") })

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests.Operations;

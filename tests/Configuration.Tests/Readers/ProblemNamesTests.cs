@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration.Tests;
 

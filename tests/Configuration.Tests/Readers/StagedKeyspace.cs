@@ -1,8 +1,8 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;

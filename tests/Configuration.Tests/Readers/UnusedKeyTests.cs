@@ -12,8 +12,9 @@ using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.AspNetCore;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -44,7 +45,7 @@ public sealed class UnusedKeyTests(SharedCluster shared)
 
     private static async Task<string> UnusedAsync(StagedKeyspace ring, int readers = 1)
     {
-        var application = Assert.Single(Grains.ApplicationTally.Of(Client.Reader.Merge(await ring.NextReportsAsync(readers))));
+        var application = Assert.Single(Replica.ApplicationTally.Of(Quicksilver.Cluster.Reader.Merge(await ring.NextReportsAsync(readers))));
         return string.Join(' ', application.Unused?.Select(one => one.DueAt == 0 ? one.Key : $"{one.Key}@") ?? []);
     }
 
@@ -262,7 +263,7 @@ public sealed class UnusedKeyTests(SharedCluster shared)
         using var answer = await PostAsync(
             new Dictionary<string, long> { ["a"] = 0, ["b\n"] = 0, [new('k', 201)] = 0, [""] = 0, ["c"] = long.MaxValue, ["d"] = 5 });
         Assert.Contains("listUnused", await answer.Content.ReadAsStringAsync(Stop));
-        Assert.Equal([new("a"), new("d", 5)], Grains.ApplicationTally.Of(Client.Reader.Merge(ring.Records))[0].Unused!);
+        Assert.Equal([new("a"), new("d", 5)], Replica.ApplicationTally.Of(Quicksilver.Cluster.Reader.Merge(ring.Records))[0].Unused!);
 
         foreach (var wrong in (object[])["a", new { a = -1 }, new { a = "1" }, Enumerable.Range(0, 9).ToDictionary(i => $"{i}", _ => 0)])
         {

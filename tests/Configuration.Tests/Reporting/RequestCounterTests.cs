@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration.Tests;
 

@@ -94,7 +94,7 @@ public sealed class ImportPropertyTests
     }
 
     private static IEnumerable<string> PathsOf(JsonElement value, string path) =>
-        Model.JsonFile.Children(value).SelectMany(child => PathsOf(child.Value, $"{path}:{child.Name}")).Append(path);
+        Core.JsonFile.Children(value).SelectMany(child => PathsOf(child.Value, $"{path}:{child.Name}")).Append(path);
 
     private static List<(string, string?)> Listed(IConfiguration settings) =>
         [.. settings.AsEnumerable().Select(pair => (pair.Key.ToUpperInvariant(), pair.Value))

@@ -136,7 +136,7 @@ public sealed class ImportTests
         // The test server and Aspire seed the same keys.
         using var directory = new Testing.TempDirectory();
         File.WriteAllText(directory.Sub(".env"), text);
-        Assert.Equal(imported.Keys, Model.SeedFile.Read(directory.Sub(".env")).ToDictionary(key => $"app/{key.Key}", key => key.Value));
+        Assert.Equal(imported.Keys, Core.SeedFile.Read(directory.Sub(".env")).ToDictionary(key => $"app/{key.Key}", key => key.Value));
     }
 
     [Fact]

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Cli.Import;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Configuration.Tests;
 

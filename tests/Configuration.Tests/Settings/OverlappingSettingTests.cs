@@ -2,7 +2,7 @@ using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using CsCheck;
-using Quicksilver.Contracts;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: the answer to a hello is read whatever pieces it comes in, and nothing else is taken for one. Method: encode, then

@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: certificates, keys and credentials work as other tools make and save them, and each refusal names its own cause. Method: files made without our

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: both ends of a connection know whom they speak to, and nobody else gets in; replaced files are taken without a restart. Method: certificates of

@@ -1,6 +1,7 @@
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a signature is good for one text, and names its signer. Method: certificates of several owners, and signatures of other texts.</summary>
 public sealed class PeerProofTests : IDisposable

@@ -1,8 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: what a write is said to have become is true, whatever its tries met. Method: the executor over a link of the test; each
@@ -166,7 +166,7 @@ public sealed class CommitExecutorTests : IAsyncDisposable
     [InlineData(CommitKind.Overloaded)]
     [InlineData(CommitKind.FromFuture)]
     [InlineData(CommitKind.Expired)]
-    public async Task A_write_that_the_caller_names_is_unknown_although_this_call_was_refused(CommitKind kind)
+    internal async Task A_write_that_the_caller_names_is_unknown_although_this_call_was_refused(CommitKind kind)
     {
         var refusal = kind switch
         {

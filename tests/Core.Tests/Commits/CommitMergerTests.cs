@@ -1,9 +1,8 @@
 using CsCheck;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: commits of many callers share calls, and each caller gets its own outcomes, or the fate of its call. Method: a send

@@ -1,8 +1,7 @@
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a write whose answer is lost is sent again early and holds up no other, and is never said to have failed while a copy may still be committed.

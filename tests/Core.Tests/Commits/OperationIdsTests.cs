@@ -1,6 +1,4 @@
-using Quicksilver.Model;
-
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: no two ids are equal, whoever asks together. Method: more ids than are made at a time, from several threads.</summary>
 public sealed class OperationIdsTests

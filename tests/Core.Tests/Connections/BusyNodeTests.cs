@@ -1,9 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a client gives up a silent address soon, but adds no needless work to a node that is there. Method: the limit

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: the best endpoint that works is used, one that comes and goes costs less and less, and those who lost one together do not move together.

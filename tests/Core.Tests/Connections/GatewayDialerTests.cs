@@ -1,9 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a link goes to the gateway that is preferred, and waits for it no longer than is worth it. Method: answers of gateways that come as the
@@ -21,7 +20,7 @@ public sealed class GatewayDialerTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private Task<int?> FirstAsync() => GatewayDialer.FirstAsync([.. _answers.Select(answer => answer.Task)], Grace, _time, Stop);
+    private Task<int?> FirstAsync() => Probe.FirstAsync([.. _answers.Select(answer => answer.Task)], Grace, _time, Stop);
 
     [Fact]
     public async Task A_better_gateway_that_is_a_little_slower_is_taken()
@@ -64,6 +63,6 @@ public sealed class GatewayDialerTests
         Assert.False(first.IsCompleted);
         _answers[2].SetResult(No);
         Assert.Null(await first);
-        Assert.Null(await GatewayDialer.FirstAsync([], Grace, _time, Stop));
+        Assert.Null(await Probe.FirstAsync([], Grace, _time, Stop));
     }
 }

@@ -1,9 +1,9 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
-using ReadBlocks = Quicksilver.Contracts.ReadBlocks;
+using ReadBlocks = Quicksilver.Core.ReadBlocks;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: an undo that ends early says truly what it has done, and its plan is made in a time that grows with the changes only. Method: a client of a node that

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a failed connection throws the exception that callers handle. Method: a listener on loopback.</summary>
 public sealed class NodeHttpTests

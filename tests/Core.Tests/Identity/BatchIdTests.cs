@@ -1,4 +1,6 @@
-namespace Quicksilver.Model.Tests;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: the batches of one change are recognised by their operation IDs, and no other write is. Method: seeded IDs.</summary>
 public sealed class BatchIdTests

@@ -1,6 +1,7 @@
 using CsCheck;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: names, ids and tokens are read back exactly or refused. Method: round trips of random ones, tables of good and bad

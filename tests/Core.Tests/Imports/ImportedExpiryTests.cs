@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 // Goal: a second import of a row with a fixed end writes nothing, however fast the first commit was.
 // Method: the stored expiry is computed as the hub does, from its clock and the time to live in whole milliseconds.

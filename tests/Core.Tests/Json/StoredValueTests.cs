@@ -2,9 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Quicksilver.Model;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a stored value is never read as another one, and what the client writes reads back. Method: single values, read by

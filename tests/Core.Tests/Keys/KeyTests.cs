@@ -1,6 +1,7 @@
 using CsCheck;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: keys are bytes, ordered as bytes, and always fall into the same slot and shard. Method: limits, random keys, every

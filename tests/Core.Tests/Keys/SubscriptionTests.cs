@@ -1,6 +1,7 @@
 using CsCheck;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a subscription says of every name whether it is in it, and of another whether it surely is. Method: tables, and random patterns against their meaning.</summary>
 public sealed class SubscriptionTests

@@ -1,9 +1,10 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
-using ReadBlocks = Quicksilver.Contracts.ReadBlocks;
+using ReadBlocks = Quicksilver.Core.ReadBlocks;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: what an application hears of large values is true where the cluster does not do what it is asked for. Method: a client of a node that has any large

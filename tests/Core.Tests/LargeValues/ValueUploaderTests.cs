@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a value arrives in parts of the right length, whatever it comes from, and no more than a few of them are in memory. Method: sources that give their

@@ -1,6 +1,7 @@
 using CsCheck;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: the text of a cursor is read back as it was, and no other text is taken for one. Method: random cursors; every change of every character.</summary>
 public sealed class WatchCursorTests

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Client;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: cancelling a call ends it and nothing else. Method: callbacks that throw, as Orleans' do where the client of the call was closed before.

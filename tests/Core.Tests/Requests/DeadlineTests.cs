@@ -1,7 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: an operation that names a deadline has that one, and no other operation has. Method: a client whose link is down, or whose node never

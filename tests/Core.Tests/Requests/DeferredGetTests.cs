@@ -1,9 +1,9 @@
 using System.Text;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: gets of values that a node must fetch neither hold up nor fail other gets. Method: the batcher, and the client, over a node that defers the keys that
@@ -68,7 +68,7 @@ public sealed class DeferredGetTests
     [Theory]
     [InlineData(ReadStatus.ValueUnavailable)]
     [InlineData(ReadStatus.NoValueSource)]
-    public async Task A_watch_that_loads_reports_an_unavailable_value_and_continues_when_it_is_back(ReadStatus refusal)
+    internal async Task A_watch_that_loads_reports_an_unavailable_value_and_continues_when_it_is_back(ReadStatus refusal)
     {
         var node = new Node { ScanStatus = refusal };
         await using var client = new QuicksilverClient(

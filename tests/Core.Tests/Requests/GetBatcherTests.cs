@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: gets that are made at the same time share calls, each has its own answer, and none waits without need. Method: calls that end when the

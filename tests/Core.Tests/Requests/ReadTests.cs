@@ -1,8 +1,8 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a read is made again where that may help, no more often than that, and ends in its own time. Method: the caller over a link of the test;

@@ -1,9 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a node of another region delivers while the first node hangs, and never undoes a pause. Method: on virtual time, the first

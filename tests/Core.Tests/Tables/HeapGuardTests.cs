@@ -1,8 +1,9 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: only a load or much growth stops at a full heap. Method: rows over a heap whose figures the test sets.</summary>
 public sealed class HeapGuardTests : IHeap

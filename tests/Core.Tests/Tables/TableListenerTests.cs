@@ -1,7 +1,8 @@
 using System.Text;
 using CsCheck;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a listener that fails misses no key. Method: random changes, and a listener that stops within its calls.</summary>
 public sealed class TableListenerTests

@@ -1,4 +1,4 @@
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: the rows of a scan are all there for whatever call comes next. Method: each call of the builder, compared with a dictionary.</summary>
 public sealed class TableMapTests

@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json.Serialization;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a table reads the same values after a move to native AOT. Method: parse by reflection and with a plain generated context.</summary>
 public sealed partial class TableParserTests

@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
 using CsCheck;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: the states of a table are exact and never change. Method: random changes beside a dictionary, and invalid values.</summary>
 public sealed class TableRowsTests

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: a time means what it says, and an ambiguous one is recognized. Method: examples.</summary>
 public sealed class DurationTests

@@ -1,4 +1,6 @@
-namespace Quicksilver.Model.Tests;
+using Quicksilver.Model;
+
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: what is over a limit is refused before anything is written, and what is at it is valid. Method: transactions on both sides of each.</summary>
 public sealed class CommandLimitTests

@@ -1,7 +1,8 @@
 using CsCheck;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a command is read back as it was written, and the one gate for foreign commands lets nothing else in. Method: random

@@ -1,8 +1,7 @@
 using CsCheck;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a stream answers each cursor as a request would, however a second node moves that cursor. Method: seeded logs,

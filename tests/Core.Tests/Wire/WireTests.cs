@@ -1,7 +1,7 @@
 using CsCheck;
-using Quicksilver.Contracts;
+using Quicksilver.Model;
 
-namespace Quicksilver.Model.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: what our formats write is read back, and hostile bytes cost neither an unexpected exception nor memory. Method: round

@@ -1,5 +1,6 @@
 using System.Net;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

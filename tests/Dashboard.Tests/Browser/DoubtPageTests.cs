@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

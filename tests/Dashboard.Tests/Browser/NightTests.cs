@@ -1,5 +1,5 @@
 using System.Text;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -33,9 +33,9 @@ public sealed class NightTests(Browser browser, SharedCluster shared)
 
         // Links lead from a guide into the reference, and back.
         await page.GoAsync("/manual/data-sets/");
-        await page.WaitAsync("""!!document.querySelector('a[href^="#/manual/reference.tables-and-lists/"]')""", "a link to the reference");
-        await page.GoAsync("/manual/reference.tables-and-lists/");
-        await page.WaitAsync("""!!document.querySelector('h1#tables-and-lists ~ p a[href^="#/manual/data-sets/"]')""", "a link to the guide");
+        await page.WaitAsync("""!!document.querySelector('a[href^="#/manual/reference.import-rules/"]')""", "a link to the reference");
+        await page.GoAsync("/manual/reference.import-rules/");
+        await page.WaitAsync("""!!document.querySelector('h1#rules-of-export-and-import ~ p a[href^="#/manual/data-sets/"]')""", "a link to the guide");
         await page.EndAsync();
     }
 

@@ -1,5 +1,5 @@
-using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

@@ -1,9 +1,8 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
-using Quicksilver.Contracts;
-using Quicksilver.Testing;
 using Quicksilver.Model;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
 

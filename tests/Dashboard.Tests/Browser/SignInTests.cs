@@ -1,5 +1,4 @@
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

@@ -1,5 +1,7 @@
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard.Tests;

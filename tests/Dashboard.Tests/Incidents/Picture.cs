@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Quicksilver.Client;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

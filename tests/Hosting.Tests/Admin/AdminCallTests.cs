@@ -5,7 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -39,7 +41,7 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
     [Fact]
     public void Every_method_that_can_be_called_from_outside_declares_its_operation()
     {
-        var methods = typeof(IExternalContract).Assembly.GetTypes()
+        var methods = new[] { typeof(IShardGrain), typeof(IHubGrain) }.SelectMany(type => type.Assembly.GetTypes())
             .Where(type => type.IsInterface && type.IsAssignableTo(typeof(IExternalContract))).SelectMany(type => type.GetMethods());
         Assert.Empty(methods.Select(AdminMethod.NameOf).Except(AdminMethods.All.Select(method => method.Name)));
     }
@@ -92,7 +94,7 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
     public async Task A_backup_can_neither_fence_the_hub_nor_use_the_name_or_session_of_a_replica()
     {
         var log = GrainsOf(await EnterAsync("--backup"), cluster.Live.Gateway("hub")).GetGrain<ILogSourceGrain>("hub");
-        var hub = cluster.Live["hub"].Services.GetRequiredService<Grains.NodeContext>().Store.Progress;
+        var hub = cluster.Live["hub"].Services.GetRequiredService<Replica.NodeContext>().Store.Progress;
         Assert.True(HistoryId.TryParse("ffffffff6b2c1d009f3a5c7e1b2d4f60", out var restored));
         var request = new OpenPullRequest(
             NodeId.Parse("backup-8de1234567890ab"), RegionName.Parse("backup"), cluster.Live.Gateway("eu"), hub.Cluster,

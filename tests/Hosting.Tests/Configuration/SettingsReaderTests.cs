@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Tests;

@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Hosting.Tests;
 

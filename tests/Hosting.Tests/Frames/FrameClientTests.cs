@@ -4,7 +4,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;

@@ -3,7 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -34,12 +35,12 @@ public sealed class FrameNode : IAsyncLifetime
         Keyspace = ResolveResponse.Parser.ParseFrom((await raw.ReceiveOrEndAsync())!.Value.Body).Keyspace.Id;
     }
 
-    private static Requirement Newest => new Contracts.ReadRequirement(Contracts.ReadConsistency.Session, default, default, false).ToWire();
+    private static Requirement Newest => new Core.ReadRequirement(Contracts.ReadConsistency.Session, default, default, false).ToWire();
 
-    internal GetManyRequest Get(string key) =>
-        new() { Requirement = Newest, Keyspace = Keyspace, Keys = Contracts.ReadBlocks.PackKeys([Key.From(key)]).ToBytes() };
+    internal Core.Protocol.GetManyRequest Get(string key) =>
+        new() { Requirement = Newest, Keyspace = Keyspace, Keys = Core.ReadBlocks.PackKeys([Key.From(key)]).ToBytes() };
 
-    internal WatchRequest Watch() => new() { Requirement = Newest, Keyspace = Keyspace };
+    internal Core.Protocol.WatchRequest Watch() => new() { Requirement = Newest, Keyspace = Keyspace };
 
     internal FrameServices ServicesWith(TimeProvider time)
     {

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using CsCheck;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Model;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;

@@ -4,7 +4,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Api;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -178,7 +179,7 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         var command = new ByteWriter();
         var now = new LogTime(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
         CommandWriter.WriteTransaction(
-            command, new(node.Keyspace), new Client.OperationIds().Next(now), [], [Mutation.Put(key, "v"u8.ToArray())]);
+            command, new(node.Keyspace), new Core.OperationIds().Next(now), [], [Mutation.Put(key, "v"u8.ToArray())]);
         return new() { IsTransactions = true, Keyspace = node.Keyspace, Commands = CommandBatch.Pack([command.WrittenMemory]).ToBytes() };
     }
 

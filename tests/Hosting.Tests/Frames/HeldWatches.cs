@@ -2,7 +2,7 @@ using System.Reflection;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Tests.Frames;

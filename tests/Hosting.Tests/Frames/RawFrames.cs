@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;

@@ -3,7 +3,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -85,7 +86,7 @@ public sealed class StreamedWatchTests(FrameNode node) : IClassFixture<FrameNode
             Assert.NotEqual(FrameKind.Part, head.Kind);
             Assert.DoesNotContain("secret", Encoding.ASCII.GetString(body), StringComparison.Ordinal);
             return head.Status == (int)StatusCode.Unauthenticated
-                || ReadResponse.Parser.ParseFrom(body).Status != (uint)Contracts.ReadStatus.Ok;
+                || ReadResponse.Parser.ParseFrom(body).Status != (uint)Core.ReadStatus.Ok;
         },
         "a refusal", Stop);
 

@@ -4,8 +4,8 @@ using System.Text;
 using Orleans.Runtime;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Codecs;
+using Quicksilver.Core;
 using Quicksilver.Grains;
-using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Tests;
 

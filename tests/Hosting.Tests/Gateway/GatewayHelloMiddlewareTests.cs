@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;

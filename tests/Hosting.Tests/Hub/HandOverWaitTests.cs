@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;

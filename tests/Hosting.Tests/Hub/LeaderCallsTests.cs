@@ -60,7 +60,7 @@ public sealed class LeaderCallsTests
     [Fact]
     public void The_call_that_opens_a_snapshot_outlasts_the_wait_for_a_checkpoint()
     {
-        var open = typeof(Contracts.ISnapshotSourceGrain).GetMethod(nameof(Contracts.ISnapshotSourceGrain.Open))!;
+        var open = typeof(Cluster.ISnapshotSourceGrain).GetMethod(nameof(Cluster.ISnapshotSourceGrain.Open))!;
         Assert.True(open.GetCustomAttribute<ResponseTimeoutAttribute>()?.Timeout > 2 * Replication.SnapshotSource.CheckpointLimit);
     }
 }

@@ -4,9 +4,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Orleans.Serialization.Invocation;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
@@ -39,7 +41,7 @@ internal sealed class GateBench : IAsyncDisposable
             .AddSingleton(new NodeSettings { Role = NodeRole.Hub, NodeId = id, Region = region, DataDirectory = _directory.Sub("hub") })
             .AddSingleton(_ => new PeerTransport(CertificateFiles.Of(_directory.Sub("ca/hub.pem")), time, Assert.Fail))
             .AddSingleton(new NodeRoster(_directory.Sub("hub"), new(id, region, NodeRole.Hub, "hub:1", "hub:1", 1, false)))
-            .AddSingleton(new Quicksilver.Grains.NodeAnswers(node, null!, null!, new(), time, default).Calls)
+            .AddSingleton(new Quicksilver.Replica.NodeAnswers(node, null!, null!, new(), time, default).Calls)
             .AddSingleton(_ => new SnapshotSource(id, _hub.Store, null, new(), time))
             .AddSingleton<CertificateRights>().AddSingleton<NodeTokens>().AddSingleton<AdminArguments>()
             .BuildServiceProvider();

@@ -1,9 +1,9 @@
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Api;
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;
@@ -14,7 +14,8 @@ public sealed class RightsTableTests
 {
     private static readonly List<MethodInfo> s_methods =
     [
-        .. typeof(IShardGrain).Assembly.GetTypes().Where(type => type.IsInterface && type.IsAssignableTo(typeof(IExternalContract)))
+        .. new[] { typeof(IShardGrain), typeof(IHubGrain) }.SelectMany(type => type.Assembly.GetTypes())
+            .Where(type => type.IsInterface && type.IsAssignableTo(typeof(IExternalContract)))
             .SelectMany(type => type.GetMethods()).Where(method => !method.IsStatic),
     ];
 

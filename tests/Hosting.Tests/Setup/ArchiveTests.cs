@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using Quicksilver.Archive;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -8,7 +8,7 @@ namespace Quicksilver.Hosting.Tests;
 /// </summary>
 public sealed class ServiceFilesTests
 {
-    private static readonly string s_released = File.ReadAllText(Repository.PathOf("tests/Hosting.Tests/unit-0.6.service"));
+    private static readonly string s_released = File.ReadAllText(Repository.PathOf("tests/Hosting.Tests/Setup/unit-0.6.service"));
 
     [Fact]
     public void A_released_unit_is_updated_and_keeps_its_command()

@@ -5,7 +5,7 @@ internal sealed class ClusterChapter(Company company)
 {
     public static readonly string[] Hub = ["hub-0", "hub-1", "hub-2"];
 
-    private const string ByHand = "docs/certificates.md";
+    private const string ByHand = "docs/security.md";
 
     private Manual Manual => company.Manual;
 

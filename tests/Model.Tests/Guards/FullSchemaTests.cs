@@ -1,5 +1,4 @@
 using System.Text;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Model.Tests;
 

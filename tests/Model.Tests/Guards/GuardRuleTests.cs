@@ -1,5 +1,5 @@
 using System.Text;
-using Quicksilver.Policies;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model.Tests;
 

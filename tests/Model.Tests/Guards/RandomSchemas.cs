@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quicksilver.Core;
 
 namespace Quicksilver.Model.Tests;
 

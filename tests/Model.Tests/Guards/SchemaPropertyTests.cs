@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Model.Tests;

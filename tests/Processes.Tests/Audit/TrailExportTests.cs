@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 using Quicksilver.Cli;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Goal: the audit trail says what qs audit says. Method: a secured hub as a process, its log and a collector.</summary>
 public sealed class TrailExportTests

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Goal: the audit trail outlives members and their data, and does not slow writes. Method: processes, and their logs.</summary>
 [Collection(Alone.Name)]

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>A line of the audit trail, as a log system reads it.</summary>
 internal sealed record TrailLine(string Id, DateTimeOffset At, string? By, string What, string? Keyspace, string? Key, bool Live)

@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// A cluster of hosts under load, and the steps of a test: inject faults, hold them, heal them, wait until all is in sync.

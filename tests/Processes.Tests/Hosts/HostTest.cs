@@ -4,7 +4,7 @@ using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Xunit.Sdk;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Base of the tests on a cluster of hosts. It starts one for each test, ends each with the checks of safety, and reports a failure with

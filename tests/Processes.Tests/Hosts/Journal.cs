@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>What a run has done so far, with the clock of the nodes' logs. Each line is printed at once. Thread-safe.</summary>
 internal sealed class Journal

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>How long a cluster of hosts may take. <c>QS_HOSTS_SLOW=2</c> doubles the limits, for a machine that has other work.</summary>
 internal static class Limits

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary><see cref="Eventually"/> at a pace that leaves the cores to the nodes, also if an attempt fails at once.</summary>
 internal static class Poll

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Goal: under any fault a cluster of hosts loses nothing, serves what it can, reports the truth and recovers by itself.

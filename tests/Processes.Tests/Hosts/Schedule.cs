@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>Random faults. The seed determines all of them, whatever the cluster does.</summary>
 internal sealed class Schedule(int seed)

@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: qs on a hub machine follows the members. Method: the first machine, whose setup knew only itself, leaves a hub of three.

@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: whichever port a firewall drops, the operator reads its endpoint. Method: <see cref="NamedMachines"/>. All ports that a join

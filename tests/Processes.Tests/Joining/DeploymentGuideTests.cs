@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: the guide makes a secured cluster with an application in at most 12 commands. Method: the test runs its commands, with

@@ -1,7 +1,7 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: an upgrade that switches a link changes what the service starts. Method: <c>init</c> runs through a link, in namespaces with

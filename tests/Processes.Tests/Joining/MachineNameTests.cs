@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: machines that were set up with names need no command when the names change. Method: <see cref="NamedMachines"/>.

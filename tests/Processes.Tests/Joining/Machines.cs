@@ -1,7 +1,7 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Empty machines that have the two programs. Each is a loopback address with a home directory, and is known by its address in the

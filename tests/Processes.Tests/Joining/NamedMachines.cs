@@ -1,7 +1,7 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Machines in one network namespace, with a firewall that the test owns. Each is a folder with its own /etc/hosts, which is its only

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: a cluster that was joined by tokens needs nobody to look after its certificates or its lists of members, whatever happens to

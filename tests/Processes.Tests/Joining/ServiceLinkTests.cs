@@ -1,7 +1,7 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: no link in a folder of the service leads root to its own files. Method: commands run as root beside such links, in namespaces

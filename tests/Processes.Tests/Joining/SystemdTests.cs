@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Joining;
+namespace Quicksilver.Processes.Tests.Joining;
 
 /// <summary>
 /// Goal: the unit that <c>init</c> and <c>join</c> install runs the node, lets it renew, and restarts it. Method: systemd boots in a

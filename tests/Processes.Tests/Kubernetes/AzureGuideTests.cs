@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: the guide for Azure works on two machines. Method: its commands, except those that need Azure,

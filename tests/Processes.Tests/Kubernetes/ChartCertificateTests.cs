@@ -1,9 +1,9 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>Runs the commands for certificates of docs/kubernetes.md as they are written, and waits for what the guide says.</summary>
 [Collection(Alone.Name)]

@@ -1,9 +1,9 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: a mistake or an accident harms nothing, and the operator's status names it. Method: one installation on real kubelets meets

@@ -1,9 +1,9 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: whatever the manual does with the chart loses no acknowledged write. Method: Helm and kubectl on real kubelets, while an

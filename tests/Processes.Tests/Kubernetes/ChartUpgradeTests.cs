@@ -2,9 +2,9 @@ using System.Text.Json.Nodes;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: <c>helm upgrade</c> alone brings an installation of an earlier release to this build, with its data and its backups.

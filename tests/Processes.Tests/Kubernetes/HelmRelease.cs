@@ -2,7 +2,7 @@ using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Quicksilver.Testing.Kubernetes;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>A release of the chart in a namespace that admits only restricted pods, handled with the commands of the manual.</summary>
 /// <param name="hubName">What the test sets <c>hub.name</c> to.</param>

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: the runbook for two clusters keeps every replicated write, and the old hub stops when it returns. Method: the values and

@@ -1,8 +1,8 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: a second cluster joins, grows, shards and renews with only the credentials of its region, and is cut off with them. Method: two

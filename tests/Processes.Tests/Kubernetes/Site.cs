@@ -1,8 +1,8 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// One of several clusters, played by a machine of <see cref="KubeSites"/>. It has the release <c>store</c> with a region of one replica,

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
-using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+using static Quicksilver.Processes.Tests.Kubernetes.HelmRelease;
 
-namespace Quicksilver.Cluster.Tests.Kubernetes;
+namespace Quicksilver.Processes.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: the tests of several clusters cannot pass by a short cut in their network. Method: a small web server in each site.

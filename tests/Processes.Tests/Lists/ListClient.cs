@@ -4,7 +4,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Writes and reads a list, which is one key of the history. A read of a mixture has a value that no write explains.</summary>
 internal sealed class ListClient(

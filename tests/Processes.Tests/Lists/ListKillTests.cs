@@ -1,9 +1,10 @@
+using Quicksilver.Cluster;
 using Quicksilver.Local;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: no get, scan, watch or table sees a mixture of two lists, and the outcome that a job reports is true, whichever process dies

@@ -1,8 +1,9 @@
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Reads a list in every way that an application has, until it is stopped. <c>tests/SteadyWriter</c> compiles it too.</summary>
 /// <param name="report">Gets each read that differs from the one before it, on any thread. The reader of a read is its way.</param>

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>One list, with the processes of a job and of readers (<c>tests/SteadyWriter</c>), and all that they report.</summary>
 internal sealed class ListStory(ProcessCluster cluster, string keyspace, VersionedList list) : IAsyncDisposable

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: whatever becomes of the leader or of a region, each ring gets each change once, whole and in order. Method: real processes. A

@@ -4,7 +4,7 @@ using Quicksilver.Cli;
 using Quicksilver.Client;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>Steers rollouts with <c>qs</c> in this process, and reads their states.</summary>
 internal sealed class RolloutOperator(IQuicksilverClient client, params string[] gateways)

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// Goal: a developer on Windows can use the development cluster, qs, the client and an embedded replica, also in a directory with ü. Method: the
@@ -40,7 +40,7 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
     [Fact(Explicit = true)]
     public async Task Qs_and_an_embedded_replica_work_with_a_cluster_on_linux()
     {
-        await wine.PrepareAsync(Stop, "src/Cli", "tests/Cluster.Tests/Windows/Application");
+        await wine.PrepareAsync(Stop, "src/Cli", "tests/Processes.Tests/Windows/Application");
         await using var cluster = new DevelopmentProcess();
         await cluster.StartAsync(Stop);
         var hub = cluster.Gateway("hub");

@@ -1,6 +1,6 @@
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests;
+namespace Quicksilver.Processes.Tests;
 
 /// <summary>
 /// A Windows of its own under Wine, with programs of this repository published for win-x64 with their runtime. They and their working directory are

@@ -1,9 +1,8 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
-using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
@@ -36,7 +37,7 @@ public sealed class CutOffRightsTests : IDisposable
     [Theory]
     [InlineData(NodeRole.Replica, CommitKind.Denied, CommitKind.KeyspaceNotFound)]
     [InlineData(NodeRole.Hub, CommitKind.Unavailable, CommitKind.Unavailable)]
-    public async Task A_write_without_a_right_is_refused(NodeRole role, CommitKind denied, CommitKind hidden)
+    internal async Task A_write_without_a_right_is_refused(NodeRole role, CommitKind denied, CommitKind hidden)
     {
         async Task<CommitKind[]> CommitAsync(string? principal)
         {
@@ -55,7 +56,7 @@ public sealed class CutOffRightsTests : IDisposable
     [InlineData("web", "nosuch", ReadStatus.KeyspaceNotFound)]
     [InlineData("nobody", "flags", ReadStatus.KeyspaceNotFound)]
     [InlineData(null, "nosuch", ReadStatus.Unavailable)]
-    public async Task Nobody_waits_for_the_hub_to_hear_of_a_keyspace_that_he_may_not_know(string? principal, string keyspace, ReadStatus expected) =>
+    internal async Task Nobody_waits_for_the_hub_to_hear_of_a_keyspace_that_he_may_not_know(string? principal, string keyspace, ReadStatus expected) =>
         Assert.Equal(expected, (await CallsOf(NodeRole.Replica).ResolveAsync(KeyspaceName.Parse(keyspace), Linearizable with { OnBehalf = principal }, Stop)).Status);
 
     /// <summary>It does not know log time then.</summary>

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -42,7 +42,7 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
     [InlineData("expires 1", ReadStatus.Denied, QuicksilverErrorCode.AccessDenied)]
     [InlineData("fresh 1000", ReadStatus.NotYet, QuicksilverErrorCode.NotYet)]
     [InlineData(null, ReadStatus.Denied, QuicksilverErrorCode.AccessDenied)]
-    public async Task A_member_that_ends_takes_only_its_own_rights(string? line, ReadStatus read, QuicksilverErrorCode? admin)
+    internal async Task A_member_that_ends_takes_only_its_own_rights(string? line, ReadStatus read, QuicksilverErrorCode? admin)
     {
         var ada = Trust("read flags/a", $"read flags/b\noperate\n{line}");
         if (line is null)

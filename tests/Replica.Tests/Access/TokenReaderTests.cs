@@ -2,10 +2,9 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
 

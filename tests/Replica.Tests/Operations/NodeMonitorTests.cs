@@ -1,5 +1,3 @@
-using Quicksilver.Replica;
-
 namespace Quicksilver.Replica.Tests;
 
 /// <summary>Goal: a node that does not follow its upstream gets no traffic, and one that is cut off keeps it. Method: the rule alone.</summary>

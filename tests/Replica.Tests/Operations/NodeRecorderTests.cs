@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;

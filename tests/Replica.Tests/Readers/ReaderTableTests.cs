@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;

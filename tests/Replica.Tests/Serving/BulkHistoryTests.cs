@@ -1,6 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;

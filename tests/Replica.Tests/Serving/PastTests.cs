@@ -3,6 +3,7 @@ using CsCheck;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -149,7 +150,7 @@ public sealed class PastTests
         hub.ApplyOne(hub.Commands.Delete(HubStore.Flags, "rare"));
         var node = new PastNode(hub.Store, TimeProvider.System, options: new());
         var answers = new List<TimeSpan>();
-        Contracts.HistoryAnswer answer;
+        Core.HistoryAnswer answer;
         Revision? upTo = null;
         var found = 0;
         var used = Environment.CpuUsage.TotalTime;
@@ -161,7 +162,7 @@ public sealed class PastTests
             found += answer.Changes.Length > 0 ? 1 : 0;
             upTo = answer.Next;
         }
-        while (answer.End == Contracts.HistoryEnd.More);
+        while (answer.End == Core.HistoryEnd.More);
 
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"{answers.Count} answers in {answers.Sum(took => took.TotalSeconds):N2} s, {(Environment.CpuUsage.TotalTime - used).TotalSeconds:N2} s of a processor, the longest {answers.Max().TotalMilliseconds:N0} ms, the median {answers.Order().ElementAt(answers.Count / 2).TotalMilliseconds:N0} ms");

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;

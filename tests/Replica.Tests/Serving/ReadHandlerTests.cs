@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -130,7 +132,7 @@ public sealed class ReadHandlerTests : IDisposable
     [InlineData(NodeRole.Hub, "no leader")]
     [InlineData(NodeRole.Hub, "barrier")]
     [InlineData(NodeRole.Replica, "no link")]
-    public async Task A_linearizable_read_is_never_answered_from_an_older_state_also_where_it_allows_one(NodeRole role, string trouble)
+    internal async Task A_linearizable_read_is_never_answered_from_an_older_state_also_where_it_allows_one(NodeRole role, string trouble)
     {
         _asked.Barrier = trouble == "barrier" ? Next.Revision : null;
         var read = Read(Linearizable(allowStale: true), role);
@@ -149,7 +151,7 @@ public sealed class ReadHandlerTests : IDisposable
     [Theory]
     [InlineData(NodeRole.Hub)]
     [InlineData(NodeRole.Replica)]
-    public async Task A_session_read_ahead_of_the_node_is_not_yet_and_stale_only_where_it_allows_that(NodeRole role)
+    internal async Task A_session_read_ahead_of_the_node_is_not_yet_and_stale_only_where_it_allows_that(NodeRole role)
     {
         _asked.Barrier = Here.Revision;
         Assert.Equal(new(ReadStatus.NotYet, Here.Revision), await AfterWait(Read(Session(Next), role)));
@@ -218,7 +220,7 @@ public sealed class ReadHandlerTests : IDisposable
     [Theory]
     [InlineData(NodeRole.Hub)]
     [InlineData(NodeRole.Replica)]
-    public void Only_a_read_that_has_nothing_to_wait_for_and_nothing_to_be_told_is_admitted_at_once(NodeRole role)
+    internal void Only_a_read_that_has_nothing_to_wait_for_and_nothing_to_be_told_is_admitted_at_once(NodeRole role)
     {
         var gate = Gate(role, Options);
         foreach (var good in new[] { Session(Here), Session(LogPosition.None), new ReadRequirement(ReadConsistency.Eventual, default, Next, false) })
@@ -239,7 +241,7 @@ public sealed class ReadHandlerTests : IDisposable
     [Theory]
     [InlineData(StorageFault.Corrupt)]
     [InlineData(StorageFault.Io)]
-    public async Task What_the_disk_does_not_give_is_said_to_be_damaged(StorageFault fault)
+    internal async Task What_the_disk_does_not_give_is_said_to_be_damaged(StorageFault fault)
     {
         var answer = await Read(Session(Here), read: _ => throw new StorageException(fault, "Block 7 is not what was written."));
         Assert.Equal((ReadStatus.Damaged, "Block 7 is not what was written."), (answer.Status, answer.Problem));

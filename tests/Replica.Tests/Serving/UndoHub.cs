@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
-using Quicksilver.Hosting;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
-using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -69,7 +69,7 @@ public sealed class LocalWatchTests : IDisposable
     [InlineData(true)]
     public async Task The_answers_of_one_request_share_its_wait(bool endsWithChange)
     {
-        using var watch = (Grains.LocalWatch)Open("a");
+        using var watch = (Replica.LocalWatch)Open("a");
         watch.HasOneWait = true;
         var next = NextAsync(watch, Here);
         _time.Advance(MaxWait / 2);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -394,7 +395,7 @@ public sealed class WatchHandlerTests : IDisposable
     [Theory]
     [InlineData(NodeRole.Hub)]
     [InlineData(NodeRole.Replica)]
-    public async Task An_old_cursor_does_not_show_what_was_before_the_rights(NodeRole role)
+    internal async Task An_old_cursor_does_not_show_what_was_before_the_rights(NodeRole role)
     {
         _hub.JudgePrincipals();
         _hub.ApplyOne(_hub.Commands.Create("other"));

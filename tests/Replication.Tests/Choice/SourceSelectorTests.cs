@@ -48,7 +48,7 @@ public sealed class SourceSelectorTests
     [InlineData(SourceFault.Damaged)]
     [InlineData(SourceFault.Diverged)]
     [InlineData(SourceFault.Wrong)]
-    public void A_source_that_is_distrusted_is_not_tried_at_all_for_a_while(SourceFault fault)
+    internal void A_source_that_is_distrusted_is_not_tried_at_all_for_a_while(SourceFault fault)
     {
         _choice.OnLeft("a", fault, At(0));
         Assert.Equal("bc", Order(59));

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

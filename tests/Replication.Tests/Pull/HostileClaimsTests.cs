@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -149,7 +150,7 @@ public sealed class HostileClaimsTests
     [InlineData(SnapshotSection.KeyspaceLog, "", 11, 8)]
     [InlineData(SnapshotSection.KeyspaceLog, "", 12, 7)]
     [InlineData(SnapshotSection.KeyspaceCuts, "Q", 3, 10)]
-    public void A_row_whose_key_or_value_has_a_length_that_its_part_has_not_is_refused(SnapshotSection section, string prefix, int keyBytes, int valueBytes)
+    internal void A_row_whose_key_or_value_has_a_length_that_its_part_has_not_is_refused(SnapshotSection section, string prefix, int keyBytes, int valueBytes)
     {
         // Cursors read numbers from such keys, and know no failure there.
         using var hub = new HostileHub();

@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -164,7 +165,7 @@ public sealed class HostilePagesTests(HostileHub hub) : IClassFixture<HostileHub
     [InlineData("another cluster", SourceFault.Wrong, PullProblem.WrongSource, "the upstream belongs to cluster 00000000000000090000000000000009")]
     [InlineData("a way to the hub over this node", SourceFault.Cycle, PullProblem.Cycle, "the upstream replicates from this node")]
     [InlineData("a way to the hub without end", SourceFault.Wrong, PullProblem.WrongSource, "the upstream reports no valid path to the hub")]
-    public Task A_source_whose_page_shows_that_it_is_the_wrong_one_is_left_at_once(string fault, SourceFault left, PullProblem problem, string why) =>
+    internal Task A_source_whose_page_shows_that_it_is_the_wrong_one_is_left_at_once(string fault, SourceFault left, PullProblem problem, string why) =>
         AssertLeftAsync(
             page => fault switch
             {

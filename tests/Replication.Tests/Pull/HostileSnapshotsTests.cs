@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -56,7 +57,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
     [InlineData("key larger than may be", SnapshotSection.Rows, "the length of a key is 1045")]
     [InlineData("row larger than may be", SnapshotSection.Records, "the length of a row is 4259841")]
     [InlineData("row that is none", SnapshotSection.Rows, "A row of part 1 of a snapshot is corrupted")]
-    public Task A_block_with_one_fault_is_refused_and_after_a_few_its_source_is_left(string fault, SnapshotSection section, string why) =>
+    internal Task A_block_with_one_fault_is_refused_and_after_a_few_its_source_is_left(string fault, SnapshotSection section, string why) =>
         AssertLeftAsync(changeHeader: null, OnlyIn(section, block => Spoil(fault, block)), why);
 
     /// <summary>Changes what is asked for first of a part.</summary>
@@ -118,7 +119,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
     [InlineData("missing state of a keyspace", SnapshotSection.KeyspaceStates, "and not its state")]
     [InlineData("state of a keyspace that is none", SnapshotSection.KeyspaceStates, "has version 9")]
     [InlineData("keyspace that is none", SnapshotSection.Rows, "a row of the catalog")]
-    public Task A_copy_that_does_not_hold_together_is_not_put_in_place_and_its_source_left(string fault, SnapshotSection section, string why) =>
+    internal Task A_copy_that_does_not_hold_together_is_not_put_in_place_and_its_source_left(string fault, SnapshotSection section, string why) =>
         AssertLeftAsync(changeHeader: null, OnlyIn(section, block => SpoilContent(fault, block)), why);
 
     private static byte[] SpoilContent(string fault, byte[] bytes)

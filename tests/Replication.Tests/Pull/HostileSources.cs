@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -30,7 +31,7 @@ public sealed class HostileHub : IDisposable
         Records = _hub.Records();
     }
 
-    public NodeStore Store => _hub.Store;
+    internal NodeStore Store => _hub.Store;
 
     /// <summary>All records, also those that were cut since.</summary>
     public List<byte[]> Records { get; }
@@ -40,7 +41,7 @@ public sealed class HostileHub : IDisposable
     // Long and of one letter, so that pages can be packed.
     private static string ValueOf(int i) => new((char)('a' + i), 100);
 
-    public StateHashes Hashes() => _hub.Hashes();
+    internal StateHashes Hashes() => _hub.Hashes();
 
     /// <summary>What the replica has, and from there on what a test puts into it; the chains fit.</summary>
     public ForgedLog Fork() => ForgedLog.After(Store.Progress, Records[..Had]);
@@ -68,10 +69,10 @@ public sealed class HostileHub : IDisposable
         return replica;
     }
 
-    public LogSource Source(string node) => new(
+    internal LogSource Source(string node) => new(
         NodeId.Parse(node), Store, new HubLogClock(Store, () => true, TimeProvider.System), new(), TimeProvider.System);
 
-    public SnapshotSource Snapshots(string node, int maxBlockBytes) => new(
+    internal SnapshotSource Snapshots(string node, int maxBlockBytes) => new(
         NodeId.Parse(node), Store, null, new() { MaxBlockBytes = maxBlockBytes }, TimeProvider.System);
 
     public void Dispose()

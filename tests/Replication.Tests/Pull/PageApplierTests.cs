@@ -1,4 +1,5 @@
 using CsCheck;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

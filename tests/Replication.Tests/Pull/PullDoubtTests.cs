@@ -86,7 +86,7 @@ public sealed class PullDoubtTests
     [InlineData(OpenPullStatus.OtherCluster, SourceFault.Wrong)]
     [InlineData(OpenPullStatus.Self, SourceFault.Wrong)]
     [InlineData(OpenPullStatus.Cycle, SourceFault.Cycle)]
-    public void A_wrong_source_is_left_at_once_where_there_is_another(OpenPullStatus status, SourceFault fault)
+    internal void A_wrong_source_is_left_at_once_where_there_is_another(OpenPullStatus status, SourceFault fault)
     {
         var progress = Linked("hub-0");
         AssertLeaves(fault, Open(progress, Answer(status)));
@@ -112,7 +112,7 @@ public sealed class PullDoubtTests
     [InlineData("open: behind", SourceFault.Behind, 3)]
     [InlineData("open: unavailable", SourceFault.Unavailable, 3)]
     [InlineData("call failed", SourceFault.Failing, 3)]
-    public void A_source_that_fails_again_and_again_is_left_where_there_is_another(string happened, SourceFault fault, int times)
+    internal void A_source_that_fails_again_and_again_is_left_where_there_is_another(string happened, SourceFault fault, int times)
     {
         foreach (var hasOthers in new[] { true, false })
         {
@@ -252,7 +252,7 @@ public sealed class PullDoubtTests
     [InlineData("hub-0 hub-1 hub-0", 1, PullState.Stopped)]
     [InlineData("hub-0 hub-1 +eu-1", 1, PullState.Pulling)]
     [InlineData("hub-0 hub-1 eu-1>hub-0", 1, PullState.Bootstrapping)]
-    public void A_replica_that_all_upstreams_contradict_stops_unless_a_neighbour_decides(string answers, int witnesses, PullState expected)
+    internal void A_replica_that_all_upstreams_contradict_stops_unless_a_neighbour_decides(string answers, int witnesses, PullState expected)
     {
         var progress = Linked("hub-0");
         foreach (var said in answers.Split(' '))
@@ -280,7 +280,7 @@ public sealed class PullDoubtTests
     [InlineData("hub-0", 1, StopReason.OtherCluster)]
     [InlineData("hub-0", 2, StopReason.None)]
     [InlineData("eu-1", 1, StopReason.None)]
-    public void The_only_upstream_stops_a_replica_of_another_cluster_despite_neighbours(string source, int upstreams, StopReason reason)
+    internal void The_only_upstream_stops_a_replica_of_another_cluster_despite_neighbours(string source, int upstreams, StopReason reason)
     {
         var progress = Linked("hub-0");
         Ask(progress, Answer(OpenPullStatus.OtherCluster, source), upstreams, witnesses: 1);

@@ -1,4 +1,5 @@
 using CsCheck;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -190,7 +191,7 @@ public sealed class PullStateMachineTests
     [InlineData(PullState.Stopped, "page", PullState.Stopped, "")]
     [InlineData(PullState.Stopped, "refused", PullState.Stopped, "")]
     [InlineData(PullState.Stopped, "apply failed", PullState.Stopped, "")]
-    public void Every_event_in_every_state_leads_where_the_table_says(PullState before, string happened, PullState after, string effects)
+    internal void Every_event_in_every_state_leads_where_the_table_says(PullState before, string happened, PullState after, string effects)
     {
         Reach(before);
         Assert.Equal(effects, Step(Event(happened)));
@@ -203,7 +204,7 @@ public sealed class PullStateMachineTests
     [InlineData("open: self", StopReason.Self)]
     [InlineData("page: other cluster", StopReason.OtherCluster)]
     [InlineData("apply failed", StopReason.StorageFailed)]
-    public void What_no_retry_can_mend_stops_with_its_reason_and_stays_so(string happened, StopReason reason)
+    internal void What_no_retry_can_mend_stops_with_its_reason_and_stays_so(string happened, StopReason reason)
     {
         Reach(happened.StartsWith("open", StringComparison.Ordinal) ? PullState.Probing : PullState.Pulling);
         Step(Event(happened));

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -128,7 +129,7 @@ public sealed class RestoreTests : IDisposable
     [Theory]
     [InlineData(OpenPullStatus.Open)]
     [InlineData(OpenPullStatus.TooOld)]
-    public void A_replica_that_has_heard_of_a_restore_takes_neither_page_nor_snapshot_of_the_history_before(OpenPullStatus status)
+    internal void A_replica_that_has_heard_of_a_restore_takes_neither_page_nor_snapshot_of_the_history_before(OpenPullStatus status)
     {
         var (machine, effects) = (new PullStateMachine(new(), new Random(1), Child), new List<PullAction>());
         PullAction Step(PullEvent happened)

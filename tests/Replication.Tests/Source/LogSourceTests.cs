@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Storage;
 using Quicksilver.Sequencing;
+using Quicksilver.Storage;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Replication.Tests;

@@ -1,6 +1,6 @@
 using Grpc.Core;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -4,10 +4,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Runtime;
 using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Scenarios.Tests;
 

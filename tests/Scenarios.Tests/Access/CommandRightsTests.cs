@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quicksilver.Cli;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -2,10 +2,9 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Dashboard;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

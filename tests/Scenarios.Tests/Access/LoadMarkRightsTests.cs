@@ -1,4 +1,5 @@
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Scenarios.Tests;

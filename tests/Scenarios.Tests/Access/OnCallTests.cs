@@ -58,7 +58,7 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
 
         await cluster.QsAsync("put saved last write");
         await cluster.Live.StopAsync("hub");
-        await Eventually.TrueAsync(() => cluster.Live["eu"].Status.Lag > Client.Diagnosis.MaxLag, "a node that is out of sync", Stop);
+        await Eventually.TrueAsync(() => cluster.Live["eu"].Status.Lag > Quicksilver.Cluster.Diagnosis.MaxLag, "a node that is out of sync", Stop);
         await job($"backup {backup}", ExitCodes.Differs);
         await cluster.Live.StartAsync("hub", Stop);
         Assert.Contains($"{revision.Value + 1:d16}", (await job($"backup verify {backup}", 0)).Output, StringComparison.Ordinal);

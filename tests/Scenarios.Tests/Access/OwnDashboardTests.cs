@@ -25,7 +25,7 @@ public sealed class OwnDashboardTests(IssuerCluster cluster) : IClassFixture<Iss
 
         await using var qs = ChildProcess.Start("Quicksilver.Cli", "qs",
         [
-            "dashboard", "--write", "--port", $"{Ports.Free()}", "-g", $"127.0.0.1:{cluster.Live.HttpPort("eu")}", "--no-browser",
+            "dashboard", "--write", "--write-access", "--port", $"{Ports.Free()}", "-g", $"127.0.0.1:{cluster.Live.HttpPort("eu")}", "--no-browser",
             "--token-file", cluster.Save(cluster.Issuer.Sign("ada")), "--authorities", cluster.Authorities, "--timeout", "60",
         ]);
         await qs.WaitForOutputAsync("Ctrl-C", Stop);
@@ -45,6 +45,9 @@ public sealed class OwnDashboardTests(IssuerCluster cluster) : IClassFixture<Iss
         using var resumed = await http.PostAsJsonAsync("/api/replication/resume", new { region = "eu" }, Stop);
         Assert.Equal(HttpStatusCode.NoContent, resumed.StatusCode);
         Assert.True(cluster.Log.Has("""{"by":"own/ada","asked":"resume","""));
+
+        await cluster.QsAsync("access grant own --access");
+        await SeeAsync("/api/access", "\"principals\":.*\"own\"");
 
         async Task SeeAsync(string path, string pattern)
         {

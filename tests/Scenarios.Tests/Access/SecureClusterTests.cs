@@ -3,9 +3,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Runtime;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -278,7 +280,7 @@ public sealed class SecuredCluster : IAsyncLifetime
 {
     public TempDirectory Directory { get; } = new();
 
-    public CertificateAuthority Authority { get; private set; } = null!;
+    internal CertificateAuthority Authority { get; private set; } = null!;
 
     public LiveCluster Cluster { get; private set; } = null!;
 

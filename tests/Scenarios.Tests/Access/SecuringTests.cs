@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -7,7 +8,7 @@ namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
 /// Goal: a running cluster gets TLS without a call that fails. Method: certificates as the manual makes them, and each node restarted with
-/// <c>Security:Plain</c> at first allowed and then refused, under writers and readers. The same with processes is a test of Cluster.Tests.
+/// <c>Security:Plain</c> at first allowed and then refused, under writers and readers. Processes.Tests has the same test.
 /// </summary>
 public sealed class SecuringTests : IDisposable
 {
@@ -22,7 +23,7 @@ public sealed class SecuringTests : IDisposable
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
         string[] nodes = ["eu", "us", .. cluster.Hubs];
-        var commands = Document.Read("docs/certificates.md").Blocks()
+        var commands = Document.Read("docs/security.md").Blocks()
             .Where(block => block is { Heading: "Make the certificates", Language: "sh" })
             .SelectMany(block => block.Commands()).ToList();
         Assert.NotEmpty(commands);

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -151,7 +152,7 @@ public sealed class BackupTests : IDisposable
 
         // From a region: it does not note what expires, and a backup must have it all the same.
         await BackUpAsync(cluster, "eu", "state-");
-        while (had.Count < Revisions)
+        while (had.Count < Revisions && !writing.IsCompleted)
         {
             var (at, state) = await HashAsync(link);
             had[at] = state;

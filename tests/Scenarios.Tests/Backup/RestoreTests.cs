@@ -1,6 +1,6 @@
 using System.Net;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

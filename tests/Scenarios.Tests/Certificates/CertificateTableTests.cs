@@ -2,7 +2,9 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Orleans.Runtime;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -57,7 +59,8 @@ public sealed class CertificateTableTests(LimitedCluster limited) : IClassFixtur
     {
         await using var link = limited.Link(caller, "hub");
         var grains = (await link.ConnectAsync(Eventually.Deadline, Stop)).Grains;
-        var methods = typeof(IShardGrain).Assembly.GetTypes().Where(type => type.IsInterface && type.IsAssignableTo(typeof(IGrain)))
+        var methods = new[] { typeof(IShardGrain), typeof(IHubGrain) }.SelectMany(type => type.Assembly.GetTypes())
+            .Where(type => type.IsInterface && type.IsAssignableTo(typeof(IGrain)))
             .SelectMany(type => type.GetMethods()).Where(method => !method.IsStatic).ToList();
         Assert.Equal(Table.Keys.Order(), methods.Select(NameOf).Order());
         var wrong = await Task.WhenAll(methods.SelectMany(method => Table[NameOf(method)].Split('|').Select(async (callers, column) =>

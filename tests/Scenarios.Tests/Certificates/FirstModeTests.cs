@@ -1,4 +1,5 @@
 using Quicksilver.Cli;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
@@ -36,7 +37,7 @@ public sealed class FirstModeTests : IAsyncDisposable
         await Cluster.LevelAsync("eu", Stop);
         await AssertNoRightsToPayrollAsync();
 
-        var commands = Document.Read("docs/certificates.md").Blocks().Where(block => block is { Heading: "Give rights", Language: "sh" })
+        var commands = Document.Read("docs/security.md").Blocks().Where(block => block is { Heading: "Give rights", Language: "sh" })
             .SelectMany(block => block.Commands()).Select(command => string.Join(' ', DocumentBlock.Words(command).Skip(1))).ToList();
         Assert.NotEmpty(commands);
         foreach (var command in commands)

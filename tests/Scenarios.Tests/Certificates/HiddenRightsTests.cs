@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Quicksilver.Cli;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 using Needs = Quicksilver.Cli.CommandLine.Needs;
 

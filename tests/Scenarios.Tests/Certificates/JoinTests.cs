@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -29,7 +30,7 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
 
         Assert.Equal(0, (await JoinAsync("region.sa", "sa", "--days", "2")).ExitCode);
         var renewed = PeerCertificate.Load(CertificateFiles.Of(file), TimeProvider.System.GetUtcNow());
-        Assert.Equal(["sa.example.com"], CertificateSigning.HostsOf(renewed.Own));
+        Assert.Equal(["sa.example.com"], CertificateFields.HostsOf(renewed.Own));
         Assert.True(renewed.Expires < TimeProvider.System.GetUtcNow().AddDays(3));
         var key = KeyId.Of(renewed.Own);
         Assert.StartsWith("Run 'qs certificates join sa ", Cluster["sa"].Settings.Transport!.RenewalAdvice, StringComparison.Ordinal);

@@ -41,9 +41,11 @@ internal sealed class JoinedNodes(int network) : IAsyncDisposable
     public async Task StartAsync(int machine)
     {
         var settings = SettingsReader.Read(SettingsFile.Read(PathOf(machine, "settings.json")).Values, "Production").Nodes[0];
-        _running[machine] = await NodeHost.StartAsync(
-            settings with { HotRows = LiveCluster.HotRows, Patience = Eventually.Deadline }, TimeProvider.System,
-            logging => logging.SetMinimumLevel(LogLevel.None), Stop);
+        await Eventually.EndAsync(
+            async end => _running[machine] = await NodeHost.StartAsync(
+                settings with { HotRows = LiveCluster.HotRows, Patience = Eventually.Deadline }, TimeProvider.System,
+                logging => logging.SetMinimumLevel(LogLevel.None), end),
+            $"the start of machine {machine}", Stop);
     }
 
     public async Task StopAsync(int machine)

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Replica;
 using Quicksilver.Testing;
 

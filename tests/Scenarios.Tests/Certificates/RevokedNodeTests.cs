@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

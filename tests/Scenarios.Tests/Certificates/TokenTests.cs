@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -157,7 +158,7 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         using var transport = new PeerTransport(CertificateFiles.Of(PathOf(40, "certificates/node.pem")), TimeProvider.System, Assert.Fail);
         var after = Pem.RequireCertificates((await RenewAsync(transport, hub)).Certificate)[0];
         Assert.Equal((PeerName.Of(before), KeyId.Of(before), before.Subject), (PeerName.Of(after), KeyId.Of(after), after.Subject));
-        Assert.Equal(["f.example.com", AddressOf(40)], CertificateSigning.HostsOf(after));
+        Assert.Equal(["f.example.com", AddressOf(40)], CertificateFields.HostsOf(after));
         foreach (var byHand in new[] { "ap", "admin" })
         {
             var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => RenewAsync(limited.TransportOf(byHand), hub));

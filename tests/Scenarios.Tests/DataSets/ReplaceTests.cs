@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

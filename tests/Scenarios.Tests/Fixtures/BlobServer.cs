@@ -3,7 +3,7 @@ using Amazon.S3;
 using Azure.Storage.Blobs;
 using Azure.Storage.Sas;
 using Quicksilver.Cli.Blobs;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

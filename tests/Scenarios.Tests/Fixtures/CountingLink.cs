@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Replica;
@@ -104,7 +105,7 @@ public sealed class ShardedCluster : IAsyncLifetime
     internal static ShardLayout LayoutOf(IReadOnlyList<string> nodes) => new(
         Patterns("s-*"), [.. Enumerable.Range(0, 6).Select(shard => new[] { NodeId.Parse(nodes[shard % nodes.Count]), NodeId.Parse(nodes[(shard + 1) % nodes.Count]) })]);
 
-    public static Subscription Patterns(params string[] patterns) =>
+    internal static Subscription Patterns(params string[] patterns) =>
         Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription : throw new ArgumentException(problem);
 
     /// <summary>Takes the three steps of a move.</summary>
@@ -178,7 +179,7 @@ public sealed class ShardedCluster : IAsyncLifetime
         });
     }
 
-    public NodeContext ContextOf(string node) => Cluster[node].Services.GetRequiredService<NodeContext>();
+    internal NodeContext ContextOf(string node) => Cluster[node].Services.GetRequiredService<NodeContext>();
 
     internal ValueCounts CountsOf(string node) => ContextOf(node).Values!.Counts;
 
@@ -235,7 +236,7 @@ public sealed class ShardedCluster : IAsyncLifetime
         Cluster.Network("eu").Heal();
     }
 
-    public async Task RestartAsync(string node, Func<NodeSettings, NodeSettings> change)
+    internal async Task RestartAsync(string node, Func<NodeSettings, NodeSettings> change)
     {
         await Cluster.StopAsync(node);
         Cluster.Change(node, change);

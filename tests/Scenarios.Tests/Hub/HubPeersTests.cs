@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -32,6 +34,9 @@ public sealed class HubPeersTests : IDisposable
         Assert.Equal(0, (await cluster.QsAsync(cluster.Hubs[0], "backup", _directory.Sub("backup"))).ExitCode);
         await client.Keyspace("flags").PutAsync("k", "dropped", cancellation: Stop);
         Assert.Equal(0, (await QsRun.StartAsync("restore", "--accept-loss", _directory.Sub("backup"), _directory.Sub("restored"))).ExitCode);
+
+        // A member without data would not be fenced, and would wait for the others at its next start.
+        await Task.WhenAll(cluster.Hubs.Select(hub => cluster.LevelAsync(hub, Stop)));
         return cluster;
     }
 

@@ -1,4 +1,5 @@
-using Quicksilver.Contracts;
+using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
-using Quicksilver.Client;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

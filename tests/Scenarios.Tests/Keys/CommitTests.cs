@@ -3,6 +3,7 @@ using Orleans.Core.Internal;
 using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
-using Quicksilver.Client;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

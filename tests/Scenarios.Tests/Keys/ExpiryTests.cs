@@ -1,5 +1,4 @@
 using Quicksilver.Client;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -9,8 +9,11 @@ using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 using V1 = Quicksilver.Api.V1;
 
@@ -390,7 +393,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
             mayGoOn.Wait(Eventually.Deadline, Stop);
         });
         var reading = Task.Run(() => keyspace.TryGet("k"u8, writer), Stop);
-        await isReading.WaitAsync(Stop);
+        Assert.True(await isReading.WaitAsync(Eventually.Deadline, Stop), reading.Exception?.ToString());
 
         await client.Catalog.DeleteAsync("large-again", Stop);
         await client.Catalog.CreateAsync("large-again", cancellation: Stop);

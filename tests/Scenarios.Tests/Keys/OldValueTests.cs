@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -1,6 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -193,9 +193,9 @@ public sealed class ScanTests(SharedCluster shared)
         foreach (var isReverse in new[] { false, true })
         {
             // The tag is no secret: everything in it is public.
-            var request = new Contracts.ScanRequest(default, default, new(options.Start), new(options.End), 10, default)
+            var request = new Core.ScanRequest(default, default, new(options.Start), new(options.End), 10, default)
             {
-                Flags = isReverse ? Contracts.ScanFlags.Reverse : Contracts.ScanFlags.None,
+                Flags = isReverse ? Core.ScanFlags.Reverse : Core.ScanFlags.None,
             };
             foreach (var key in new[] { "a", "k0", "k4", "k9", "z" })
             {
@@ -209,8 +209,8 @@ public sealed class ScanTests(SharedCluster shared)
     [Fact]
     public void A_scan_that_asks_for_what_a_node_does_not_know_is_refused()
     {
-        var request = new Contracts.ScanRequest(new(Contracts.ReadConsistency.Eventual, default, default, false), default, default, default, 10, default);
+        var request = new Core.ScanRequest(new(Contracts.ReadConsistency.Eventual, default, default, false), default, default, default, 10, default);
         Assert.Null(Replica.ScanRead.ProblemOf(request));
-        Assert.NotNull(Replica.ScanRead.ProblemOf(request with { Flags = (Contracts.ScanFlags)128 }));
+        Assert.NotNull(Replica.ScanRead.ProblemOf(request with { Flags = (Core.ScanFlags)128 }));
     }
 }

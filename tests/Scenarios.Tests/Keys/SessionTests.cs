@@ -1,5 +1,4 @@
 using Quicksilver.Client;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

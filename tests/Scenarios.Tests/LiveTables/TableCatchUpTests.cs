@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

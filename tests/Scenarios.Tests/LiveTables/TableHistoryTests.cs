@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

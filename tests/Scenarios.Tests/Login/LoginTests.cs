@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

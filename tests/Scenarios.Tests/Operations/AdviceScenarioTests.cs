@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
-using Quicksilver.Grains;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

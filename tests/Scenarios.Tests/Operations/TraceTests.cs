@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

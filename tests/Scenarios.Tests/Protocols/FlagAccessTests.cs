@@ -1,9 +1,9 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Microsoft.IdentityModel.JsonWebTokens;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

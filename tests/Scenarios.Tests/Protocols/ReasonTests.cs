@@ -5,13 +5,13 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Client.Protocol;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
+using Quicksilver.Core.Protocol;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
-using static Quicksilver.Model.ErrorReasons;
+using static Quicksilver.Core.ErrorReasons;
 
 namespace Quicksilver.Scenarios.Tests;
 

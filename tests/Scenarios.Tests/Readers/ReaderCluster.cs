@@ -1,4 +1,3 @@
-using Quicksilver.Client;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests.Readers;

@@ -1,4 +1,4 @@
-using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 using static Quicksilver.Scenarios.Tests.Readers.ReaderCluster;

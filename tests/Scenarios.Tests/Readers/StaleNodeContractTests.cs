@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 using static Quicksilver.Scenarios.Tests.Readers.ReaderCluster;

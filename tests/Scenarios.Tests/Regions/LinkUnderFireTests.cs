@@ -1,7 +1,6 @@
 using System.Globalization;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Quicksilver.Client;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

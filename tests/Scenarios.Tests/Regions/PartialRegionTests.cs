@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -3,9 +3,11 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

@@ -3,9 +3,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
-using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

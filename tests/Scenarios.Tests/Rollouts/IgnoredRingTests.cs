@@ -1,5 +1,6 @@
 using Quicksilver.Client;
-using Quicksilver.Model;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

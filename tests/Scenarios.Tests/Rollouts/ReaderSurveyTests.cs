@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Quicksilver.Cli;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

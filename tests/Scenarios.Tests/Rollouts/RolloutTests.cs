@@ -7,8 +7,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
 

@@ -1,5 +1,7 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Client;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Testing;
 using static Quicksilver.Scenarios.Tests.ShardedCluster;
 

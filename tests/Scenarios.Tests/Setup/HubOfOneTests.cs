@@ -1,5 +1,5 @@
+using Quicksilver.Core;
 using Quicksilver.Hosting;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;

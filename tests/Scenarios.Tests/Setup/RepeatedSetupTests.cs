@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -191,7 +192,7 @@ public sealed class RepeatedSetupTests(RepeatedSetupTests.Network network) : ICl
         using var key = KeyFile.ReadOrMake(machine.PathOf("certificates/node.key"));
         using var signed = CertificateSigning.Sign(
             PeerCertificate.ReadAll(hub.PathOf("certificates/ca.pem"))[0], issuerKey, machine.Certificate.Name, key,
-            CertificateSigning.HostsOf(machine.Certificate.Own), from, TimeSpan.FromDays(1), CertificateSigning.RenewalMark);
+            CertificateFields.HostsOf(machine.Certificate.Own), from, TimeSpan.FromDays(1), CertificateFields.RenewalMark);
         File.WriteAllText(machine.PathOf("certificates/node.pem"), signed.ExportCertificatePem());
     }
 

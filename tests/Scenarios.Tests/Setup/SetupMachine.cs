@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -22,7 +23,7 @@ internal sealed class SetupMachine(string address) : IAsyncDisposable
     public PeerCertificate Certificate =>
         PeerCertificate.Load(CertificateFiles.Of(PathOf("certificates/node.pem")), TimeProvider.System.GetUtcNow());
 
-    public IEnumerable<string> Hosts => CertificateSigning.HostsOf(Certificate.Own).Order(StringComparer.Ordinal);
+    public IEnumerable<string> Hosts => CertificateFields.HostsOf(Certificate.Own).Order(StringComparer.Ordinal);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
-using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quicksilver.Cluster.Tests;
+using Quicksilver.Processes.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;

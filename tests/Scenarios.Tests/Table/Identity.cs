@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Scenarios.Tests.Table;
@@ -10,7 +11,7 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
 {
     private const string Principal = "app";
 
-    public string AuthorityFile => Path.Combine(Path.GetDirectoryName(CertificateFile)!, CertificateAuthority.CertificateFile);
+    public string AuthorityFile => Path.Combine(Path.GetDirectoryName(CertificateFile)!, CertificateFiles.AuthorityFile);
 
     /// <summary>Set if callers are to use the token of an outside issuer, which is then also the token and the secret.</summary>
     public string? TokenFile { get; private init; }

@@ -2,8 +2,10 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Quicksilver.Client;
-using Quicksilver.Scenarios.Tests.Table.Callers;
+using Quicksilver.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Scenarios.Tests.Table.Callers;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

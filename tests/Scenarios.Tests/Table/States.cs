@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using Microsoft.Extensions.DependencyInjection;
+using Quicksilver.Core;
 using Quicksilver.Grains;
 using Quicksilver.Hosting;
 using Quicksilver.Model;

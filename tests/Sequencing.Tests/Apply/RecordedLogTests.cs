@@ -1,5 +1,5 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 
@@ -28,7 +28,7 @@ public sealed class RecordedLogTests : IDisposable
     [InlineData("recorded-raft-log-guards", ExpectedOfGuards)]
     public void The_recorded_log_leads_to_the_state_it_led_to_when_it_was_recorded(string file, string expected)
     {
-        var path = Path.Combine(Repository.PathOf("tests", "Sequencing.Tests", "Golden"), $"{file}.hex");
+        var path = Path.Combine(Repository.PathOf("tests", "Sequencing.Tests", "Apply", "Golden"), $"{file}.hex");
         if (!File.Exists(path) && Environment.GetEnvironmentVariable("QS_WRITE_GOLDEN") == "1")
         {
             File.WriteAllLines(path, (file == "recorded-raft-log" ? Record() : RecordGuards()).Select(Convert.ToHexStringLower));

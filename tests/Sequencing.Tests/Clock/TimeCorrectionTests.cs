@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -14,17 +15,28 @@ namespace Quicksilver.Sequencing.Tests;
 /// </summary>
 public sealed class FormationTests
 {
+    /// <summary>What an asker has sent.</summary>
+    public enum Progress
+    {
+        Nothing,
+        HalfOfHandshake,
+        HalfOfQuestion,
+    }
+
+    public static MatrixTheoryData<bool, Progress, bool> Interruptions => new([false, true], Enum.GetValues<Progress>(), [false, true]);
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     private static List<HubMember> Addresses(int count) =>
         [.. Enumerable.Range(0, count).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free())))];
 
     private static (Formation Formation, FormationPort Port) Start(
-        IReadOnlyList<HubMember> members, int member, UInt128 run, int level = 1, IPEndPoint? listenAt = null, TimeProvider? time = null)
+        IReadOnlyList<HubMember> members, int member, UInt128 run, int level = 1, IPEndPoint? listenAt = null, TimeProvider? time = null,
+        PeerTransport? transport = null)
     {
         var formation = new Formation(new(members[member].Node, level, run), members);
         var options = new RaftNodeOptions { Self = members[member].Node, Members = members, LogDirectory = "", ListenAt = self => listenAt ?? self.Endpoint };
-        return (formation, new(formation, options, time ?? TimeProvider.System, NullLogger.Instance));
+        return (formation, new(formation, options with { Transport = transport }, time ?? TimeProvider.System, NullLogger.Instance));
     }
 
     /// <summary>True if all members are empty; false if the hub was formed without this one.</summary>
@@ -92,19 +104,34 @@ public sealed class FormationTests
         Assert.Equal(members[1..], formation.Missing);
     }
 
-    [Fact]
-    public async Task A_member_that_has_no_time_to_answer_another_is_not_taken_for_one_of_a_hub_that_was_formed()
+    /// <summary>An orderly end of the connection means that the hub exists, so the asker would wait for an operator.</summary>
+    [Theory]
+    [MemberData(nameof(Interruptions))]
+    public async Task A_member_that_cannot_answer_resets_the_connection(bool hasTls, Progress progress, bool closesPort)
     {
-        var time = new FakeTimeProvider();
+        using var directory = new TempDirectory();
+        var authority = CertificateAuthority.Create(directory.Sub("ca"), "prod", TimeProvider.System);
         var addresses = Addresses(3);
-        await using var port = Start(addresses, 0, run: 1, time: time).Port;
+        using var own = hasTls ? HubMembers.Issue(authority, addresses[0].Node) : null;
+        using var other = hasTls ? HubMembers.Issue(authority, addresses[1].Node) : null;
+        var time = new FakeTimeProvider();
+        await using var port = Start(addresses, 0, run: 1, time: time, transport: own).Port;
         await port.AskAsync(Stop);
 
-        // Half of a question: the rest does not come in its time.
-        using var asker = new TcpClient();
-        await asker.ConnectAsync(addresses[0].Endpoint, Stop);
-        await asker.GetStream().WriteAsync("QSFORM1\n"u8.ToArray(), Stop);
-        var answer = asker.GetStream().ReadAsync(new byte[1], Stop).AsTask();
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(addresses[0].Endpoint, Stop);
+        await using var asker = await PeerStream.ConnectAsync(
+            socket, progress == Progress.HalfOfQuestion ? other : null, RaftNetwork.JudgeMember, Stop);
+        byte[] sent = progress switch
+        {
+            Progress.HalfOfHandshake => [PeerStream.Handshake],
+            Progress.HalfOfQuestion => [.. "QSFORM1\n"u8],
+            _ => [],
+        };
+        await asker.WriteAsync(sent, Stop);
+
+        var answer = asker.ReadAsync(new byte[1], Stop).AsTask();
+        await (closesPort ? port.DisposeAsync() : ValueTask.CompletedTask);
         await Eventually.TrueAsync(
             () =>
             {
@@ -113,7 +140,6 @@ public sealed class FormationTests
             },
             "the end of the connection", Stop);
 
-        // One that was formed ends it in order.
         await Assert.ThrowsAsync<IOException>(() => answer);
     }
 

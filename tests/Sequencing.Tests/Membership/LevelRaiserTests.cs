@@ -1,5 +1,5 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Sequencing.Tests;
@@ -20,7 +20,7 @@ public sealed class LevelRaiserTests : IDisposable
     [Theory]
     [InlineData(FeatureLevels.LowestWritable - 1, CommitKind.Unavailable)]
     [InlineData(FeatureLevels.LowestWritable, CommitKind.Committed)]
-    public async Task The_level_stays_while_a_member_is_down_or_too_old(int level, CommitKind expected)
+    internal async Task The_level_stays_while_a_member_is_down_or_too_old(int level, CommitKind expected)
     {
         await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, new() { SupportedFeatureLevel = level }, s_election);
         var (last, commands) = (hub.Members[2], new Commands(hub.LogTime));

@@ -1,5 +1,3 @@
-using Quicksilver.Model;
-
 namespace Quicksilver.Sequencing.Tests;
 
 /// <summary>Goal: a call takes effect once, however often Orleans sends it. Method: numbers of calls in every order that matters.</summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using DotNext.Net.Cluster;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

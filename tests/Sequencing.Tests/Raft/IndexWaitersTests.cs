@@ -1,5 +1,3 @@
-using Quicksilver.Model;
-
 namespace Quicksilver.Sequencing.Tests;
 
 /// <summary>Goal: who waits for an index is woken once it is reached, or told why it never will be, and leaves nothing behind.</summary>

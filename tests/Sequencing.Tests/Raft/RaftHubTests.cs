@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

@@ -1,4 +1,4 @@
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing.Tests;

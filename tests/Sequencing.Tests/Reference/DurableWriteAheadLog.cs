@@ -3,7 +3,7 @@ using DotNext.IO;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Sequencing.Tests;
 

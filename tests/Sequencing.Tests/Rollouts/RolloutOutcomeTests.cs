@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,5 +1,5 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Sequencing.Tests;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing.Checkers;
 

@@ -1,4 +1,3 @@
-using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 

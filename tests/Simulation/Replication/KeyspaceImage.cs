@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 

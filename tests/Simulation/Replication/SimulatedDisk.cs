@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Storage;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Storage;

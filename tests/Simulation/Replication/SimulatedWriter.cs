@@ -1,3 +1,4 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Simulation.Replication;

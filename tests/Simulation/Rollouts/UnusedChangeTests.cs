@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 

@@ -1,6 +1,7 @@
 using System.Text;
+using Quicksilver.Cluster;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Storage;

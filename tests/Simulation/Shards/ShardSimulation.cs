@@ -1,4 +1,5 @@
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Storage;

@@ -1,7 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
-using Quicksilver.Storage;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Storage.Tests;

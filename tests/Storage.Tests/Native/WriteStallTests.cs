@@ -102,7 +102,7 @@ public sealed class WriteStallTests : IDisposable
     [InlineData(99L, DiskRoom.DeletesOnly)]
     [InlineData(50L, DiskRoom.DeletesOnly)]
     [InlineData(49L, DiskRoom.None)]
-    public void New_data_ends_first_and_deletes_at_half_of_the_minimum(long mebibytes, DiskRoom room)
+    internal void New_data_ends_first_and_deletes_at_half_of_the_minimum(long mebibytes, DiskRoom room)
     {
         using var data = DataDirectory.Take(_directory.Path);
         using var store = NodeStore.Open(

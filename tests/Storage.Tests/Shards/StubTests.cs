@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -80,7 +81,7 @@ public sealed class StubTests
     public void Short_values_references_heads_and_the_keyspaces_of_the_system_are_never_stubs()
     {
         static bool IsStub(ShardTable table, string keyspace = "flags", uint id = 1, Key? key = null, int bytes = 65, bool isReference = false, NodeId? node = null) =>
-            new ShardMap(table, node ?? Edge, new(1)).In(new(id), KeyspaceName.Parse(keyspace), Policies.RolloutPolicy.Empty)
+            new ShardMap(table, node ?? Edge, new(1)).In(new(id), KeyspaceName.Parse(keyspace), Model.RolloutPolicy.Empty)
                 .WantsStub((key ?? Key.From("k")).Span, bytes, isReference);
 
         var table = new ShardTable(All);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

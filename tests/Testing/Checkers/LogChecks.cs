@@ -1,10 +1,11 @@
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Testing.Checkers;
 
 /// <summary>A record of the change log, as far as the checks look at it.</summary>
-public sealed record LoggedWrite(Revision Revision, OperationId Operation, ChainHash Digest);
+internal sealed record LoggedWrite(Revision Revision, OperationId Operation, ChainHash Digest);
 
 /// <summary>A write that a client was told is done.</summary>
 public sealed record AcknowledgedWrite(OperationId Operation, Revision Revision);
@@ -13,7 +14,7 @@ public sealed record AcknowledgedWrite(OperationId Operation, Revision Revision)
 public static class LogChecks
 {
     /// <summary>All records of a View.</summary>
-    public static IReadOnlyList<LoggedWrite> Read(View view)
+    internal static IReadOnlyList<LoggedWrite> Read(View view)
     {
         var records = new List<LoggedWrite>();
         using var cursor = view.OpenLog();
@@ -27,12 +28,12 @@ public static class LogChecks
     }
 
     /// <summary>A log has every revision from its first to its last, once, in order.</summary>
-    public static IReadOnlyList<string> Dense(string node, IReadOnlyList<LoggedWrite> log) =>
+    internal static IReadOnlyList<string> Dense(string node, IReadOnlyList<LoggedWrite> log) =>
         [.. log.Zip(log.Skip(1)).Where(pair => pair.Second.Revision != pair.First.Revision.Next)
             .Select(pair => $"{node}: revision {pair.Second.Revision} follows {pair.First.Revision}")];
 
     /// <summary>Two logs have the same record at every revision that both have.</summary>
-    public static IReadOnlyList<string> Agree(string one, IReadOnlyList<LoggedWrite> first, string other, IReadOnlyList<LoggedWrite> second)
+    internal static IReadOnlyList<string> Agree(string one, IReadOnlyList<LoggedWrite> first, string other, IReadOnlyList<LoggedWrite> second)
     {
         var byRevision = first.ToDictionary(record => record.Revision);
         return [.. second.Where(record => byRevision.TryGetValue(record.Revision, out var twin) && twin != record)
@@ -40,12 +41,12 @@ public static class LogChecks
     }
 
     /// <summary>No operation took effect twice.</summary>
-    public static IReadOnlyList<string> Once(IReadOnlyList<LoggedWrite> log) =>
+    internal static IReadOnlyList<string> Once(IReadOnlyList<LoggedWrite> log) =>
         [.. log.GroupBy(record => record.Operation).Where(same => same.Count() > 1)
             .Select(same => $"operation {same.Key} took effect at revisions {string.Join(", ", same.Select(record => record.Revision))}")];
 
     /// <summary>Everything that was acknowledged is there, at the revision that was told.</summary>
-    public static IReadOnlyList<string> Durable(IReadOnlyList<LoggedWrite> log, IEnumerable<AcknowledgedWrite> acknowledged)
+    internal static IReadOnlyList<string> Durable(IReadOnlyList<LoggedWrite> log, IEnumerable<AcknowledgedWrite> acknowledged)
     {
         var byRevision = log.ToDictionary(record => record.Revision);
         return [.. acknowledged.Where(write => !byRevision.TryGetValue(write.Revision, out var record) || record.Operation != write.Operation)

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Quicksilver.Model;
+using Quicksilver.Core;
 using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Testing.Kubernetes;

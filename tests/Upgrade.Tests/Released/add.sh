@@ -126,10 +126,6 @@ mkdir "$folder"
 pack data "$work/data"
 head -n 1 "$work/verified" >"$folder/verified.json"
 head -n 1 "$work/verified-hub" >"$folder/verified-hub.json"
-(cd "$bin" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >"$folder/libraries.txt"
 ./record-hub.sh "$name" killed
 ./record-machines.sh "$name"
-
-# The tests compare only the API of the newest release.
-rm -f "$previous"/{libraries.txt,api-suppressions.xml}
 echo "Added $name: $(du -sh "$folder" | cut -f 1)."

@@ -3,8 +3,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Quicksilver.Client;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>
 /// Goal: a cell is read if its type leaves one meaning, and is rejected otherwise. Method: a table of cells, each read
@@ -63,7 +64,7 @@ public sealed partial class CellTests
         { "Time", ["7/4/2026", "13/4/2026", "04.07.2026", "26-07-05", "2026-02-30", "2026-07-05 08:30:00 CST", "1783153800"] },
         { "Instant", ["2026-07-05 08:30:00", "2026/07/05", "2026-07-05T08:30:00", "2026-07-05"] },
         { "Day", ["2026-07-05 08:30:00", "2026-07-05 00:00:00+02"] },
-        { "Clock", ["25:00:00", "08:31:00+02"] },
+        { "Clock", ["25:00:00", "24:00:00", "24:00", "08:31:00+02"] },
         { "Span", ["1 mon", "1 year 2 days", "45", "-7"] },
         { "Bytes", ["0xAB", "0x0102030405"] },
         { "State", ["Sold", "Active-", "-Active", "Retired", "Active,SoldOut"] },

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Core.Tests;
 
 /// <summary>Goal: an edit neither loses nor moves the JSON that its type lacks. Method: a table of edits; the property w is unknown.</summary>
 public sealed class JsonMergeTests

@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>Calls that must succeed within a limit, with retries. Each check throws if a client does not get through.</summary>
 internal static class Availability

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>Nodes are in sync if each is ready, gets a write acknowledged, and has the writes of all the others in its own data.</summary>
 internal static class Convergence

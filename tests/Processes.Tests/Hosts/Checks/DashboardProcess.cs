@@ -1,8 +1,9 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using Quicksilver.Cluster;
 using Quicksilver.Testing;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary><c>qs dashboard</c> with the gateways of all nodes, and a user who is signed in.</summary>
 internal sealed class DashboardProcess(ChildProcess process) : IAsyncDisposable

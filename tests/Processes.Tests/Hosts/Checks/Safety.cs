@@ -1,7 +1,7 @@
 using Quicksilver.Testing.Checkers;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>No wrong read, and no acknowledged write lost. Each check returns what it found, for people.</summary>
 internal static class Safety

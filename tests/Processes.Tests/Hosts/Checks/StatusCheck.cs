@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>What <c>qs status</c> reports to an operator who has the gateways of the hub.</summary>
 internal static class StatusCheck

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 internal enum CallKind
 {

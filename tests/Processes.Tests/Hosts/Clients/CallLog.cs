@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// The calls of all clients of a run. A restore uses revisions again, so each one starts an era with keys of its own: the calls of one

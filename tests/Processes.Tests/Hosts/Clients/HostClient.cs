@@ -1,6 +1,7 @@
+using Quicksilver.Cluster;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>One session whose calls are recorded. Thread-safe: calls other than local reads take turns.</summary>
 /// <param name="node">The one node that it talks to; null if it has the gateways of all hub members.</param>

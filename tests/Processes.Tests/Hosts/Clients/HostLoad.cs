@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>A light, steady load: at each node one client of each kind, and one more with the gateways of all hub members.</summary>
 internal sealed class HostLoad : IAsyncDisposable

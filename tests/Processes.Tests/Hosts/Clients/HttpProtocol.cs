@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>The HTTP API of one node. Each request but a local read carries the session token of the last response.</summary>
 internal sealed class HttpProtocol(HostHttp http, Host node, TimeSpan deadline) : IProtocol

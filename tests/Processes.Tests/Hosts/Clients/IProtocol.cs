@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// One way to reach nodes, with one session. A failure is a reply, not an exception. Only local reads may overlap other calls.

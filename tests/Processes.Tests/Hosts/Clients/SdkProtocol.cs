@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>The SDK of this build.</summary>
 internal sealed class SdkProtocol : IProtocol

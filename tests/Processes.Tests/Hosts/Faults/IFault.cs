@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Something that goes wrong, and how it ends. Its text names it in the journal. Hosts are words for <see cref="HostRun.Find"/>.

@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>Processes of nodes end, and stay down until the healing.</summary>
 /// <param name="isGraceful">SIGTERM instead of SIGKILL.</param>

@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// A node crashes and loses its disk. A hub member starts again at once and waits for <c>qs hub repair</c>, which is the healing.

@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// An operator removes or repairs a healthy member, and does not wait for it. So the faults that follow in the same step meet a hub of two, or a node that joins.

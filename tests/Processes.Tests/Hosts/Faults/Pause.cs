@@ -1,4 +1,4 @@
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>A process stands still (SIGSTOP), while its kernel accepts connections and data.</summary>
 internal sealed class Pause(string host) : IFault

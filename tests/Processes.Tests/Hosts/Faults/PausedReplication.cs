@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>An operator pauses the replication of replicas. It needs their gateways, so it comes before other faults of its step.</summary>
 internal sealed class PausedReplication(string hosts) : IFault

@@ -1,6 +1,6 @@
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>The whole hub goes down some writes after a backup. The healing restores that backup on the first member.</summary>
 /// <param name="keepsOldDisks">

@@ -1,7 +1,7 @@
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>An operator changes the owners of eu. The faults that follow in the same step meet the move, unless it is done by then.</summary>
 /// <param name="owners">With commas between them; null for full copies.</param>

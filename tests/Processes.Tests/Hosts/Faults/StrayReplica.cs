@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// The replica us-0 follows a test restore that was made without <c>--copy</c>, and is then pointed at the real hub, which it fences.

@@ -1,7 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Goal: a key, certificates and the authority are replaced without a failed call, and every node rejects the old ones within 5 s.

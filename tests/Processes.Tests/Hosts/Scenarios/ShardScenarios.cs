@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Goal: a sharded region holds more than the disk of a node, serves all of it without the hub and one node, and changes its owners unnoticed.

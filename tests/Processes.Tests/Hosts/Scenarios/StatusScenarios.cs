@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quicksilver.Cluster;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>
 /// Goal: <c>qs status</c> and the dashboard report what is wrong, and nothing else. Method: faults on a cluster of hosts under load, held

@@ -3,10 +3,11 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>Random values, which do not compress. They are written once, in the order of their keys, as by an import. Reads are thread-safe.</summary>
 internal sealed class BulkValues(HostRun run, long bytes) : IAsyncDisposable

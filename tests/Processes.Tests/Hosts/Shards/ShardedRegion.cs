@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
-using Quicksilver.Contracts;
+using Quicksilver.Cluster;
 using Quicksilver.Model;
 using Quicksilver.Testing.Hosts;
 
-namespace Quicksilver.Cluster.Tests.Hosts;
+namespace Quicksilver.Processes.Tests.Hosts;
 
 /// <summary>The region eu with a shard table: what an operator does with it, and what it must serve.</summary>
 /// <param name="bytes">Of its <see cref="Values"/>.</param>

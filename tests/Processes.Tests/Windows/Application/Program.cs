@@ -1,19 +1,26 @@
 using System.Buffers;
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 // GATEWAY DIRECTORY KEYSPACE...: embeds a replica of these keyspaces, and prints the key "key" of each from its own disk.
-var options = new QuicksilverReplicaOptions { NodeId = "app-0", Region = "app", DataDirectory = args[1], StartTimeout = TimeSpan.FromMinutes(1) };
-options.Upstreams.Add(args[0]);
-foreach (var keyspace in args[2..])
+var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+builder.Services.AddQuicksilverReplica(options =>
 {
-    options.Keyspaces.Add(keyspace);
-}
+    (options.NodeId, options.Region, options.DataDirectory, options.StartTimeout) = ("app-0", "app", args[1], TimeSpan.FromMinutes(1));
+    options.Upstreams.Add(args[0]);
+    foreach (var keyspace in args[2..])
+    {
+        options.Keyspaces.Add(keyspace);
+    }
+});
 
-await using var replica = new QuicksilverReplica(options, TimeProvider.System, NullLoggerFactory.Instance);
-await replica.StartAsync(CancellationToken.None);
+using var host = builder.Build();
+await host.StartAsync();
+var replica = host.Services.GetRequiredService<IQuicksilverReplica>();
 using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
 using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
 foreach (var keyspace in args[2..])
@@ -26,6 +33,8 @@ foreach (var keyspace in args[2..])
 
     Console.WriteLine($"{keyspace}: {Encoding.UTF8.GetString(value.WrittenSpan)}");
 }
+
+await host.StopAsync();
 
 bool Has(string keyspace, ArrayBufferWriter<byte> value)
 {

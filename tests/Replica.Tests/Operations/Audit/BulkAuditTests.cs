@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;

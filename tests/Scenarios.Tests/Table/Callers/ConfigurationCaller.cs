@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Scenarios.Tests.Table.Callers;

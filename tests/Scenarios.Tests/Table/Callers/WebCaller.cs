@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Scenarios.Tests.Table.Callers;

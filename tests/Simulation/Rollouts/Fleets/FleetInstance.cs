@@ -1,4 +1,4 @@
-using Quicksilver.Contracts;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Simulation.Rollouts;

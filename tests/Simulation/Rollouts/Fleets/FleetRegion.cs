@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Quicksilver.Contracts;
-using Quicksilver.Grains;
+using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Replica;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Simulation.Rollouts;
 

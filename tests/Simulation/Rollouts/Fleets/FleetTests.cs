@@ -68,6 +68,6 @@ public sealed class FleetTests
             + Replay.Command(wrong.FirstOrDefault().Seed, nameof(One_history_of_orders_is_told)));
         string[] causes = ["Push", "Abort", "Off", "a restore"];
         Assert.Empty(
-            Enum.GetNames<Model.RolloutPhase>().Skip(1).SelectMany(phase => causes.Select(one => $"{one} in {phase}")).Except(seen));
+            Enum.GetNames<Core.RolloutPhase>().Skip(1).SelectMany(phase => causes.Select(one => $"{one} in {phase}")).Except(seen));
     }
 }

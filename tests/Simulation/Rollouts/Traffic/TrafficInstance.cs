@@ -1,5 +1,4 @@
-using Quicksilver.Contracts;
-using Quicksilver.Model;
+using Quicksilver.Core;
 
 namespace Quicksilver.Simulation.Rollouts;
 

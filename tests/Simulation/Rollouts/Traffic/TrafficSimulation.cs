@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quicksilver.Core;
 using Quicksilver.Model;
 
 namespace Quicksilver.Simulation.Rollouts;
