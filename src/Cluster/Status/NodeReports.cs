@@ -13,6 +13,9 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
     /// <summary>How long to wait for one more region: while nobody looks, each asks every 5 s whether somebody does.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
+    /// <summary>A tier passes the hub's request down within 5 s, and the report of a region up within 2 s.</summary>
+    private static readonly TimeSpan PatiencePerTier = TimeSpan.FromSeconds(7);
+
     /// <summary>Time between two questions.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
@@ -71,7 +74,7 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
                     return told.Values;
                 }
 
-                if (time.GetElapsedTime(last) >= Patience)
+                if (time.GetElapsedTime(last) >= missing.Except(_mute).Max(region => PatienceFor(region, overview)))
                 {
                     _mute.UnionWith(missing);
                     return told.Values;
@@ -85,6 +88,20 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
             // The hub has gone: the regions that it has not reported are asked.
             return told.Values;
         }
+    }
+
+    /// <summary>How long to wait for the nodes of a region, which reports through each tier above it.</summary>
+    public static TimeSpan PatienceFor(RegionName region, Overview overview)
+    {
+        // Regions that change their upstreams can name each other for a while.
+        HashSet<RegionName> path = [];
+        RegionName? next = region;
+        while (overview.Regions.FirstOrDefault(known => known.Region == next) is { } found && path.Add(found.Region))
+        {
+            next = found.Upstream;
+        }
+
+        return Patience + (PatiencePerTier * (path.Count - 1));
     }
 
     public static bool IsThere(RegionOverview region) => region.Level != HealthLevel.Silent;

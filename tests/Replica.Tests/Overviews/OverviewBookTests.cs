@@ -45,6 +45,66 @@ public sealed class OverviewBookTests
     private static string Said(OverviewBook book) =>
         string.Join("; ", book.Look(default).Regions.Select(region => string.Create(CultureInfo.InvariantCulture, $"{region.Region} {region.State} {region.Age.TotalSeconds:0}")));
 
+    /// <summary>Each region acts as <c>OverviewGrain</c> does, and begins at a random moment.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void The_nodes_of_a_region_below_idle_tiers_reach_the_hub_while_qs_waits(int tiers)
+    {
+        var random = new Random(tiers);
+        RegionName[] names = [Hub, .. Enumerable.Range(0, tiers + 1).Select(depth => RegionName.Parse($"r{depth}"))];
+        for (var round = 0; round < 100; round++)
+        {
+            var books = Array.ConvertAll(names, name => new OverviewBook(name, name == Hub, _time));
+            var due = Array.ConvertAll(names, _ => _time.GetUtcNow().AddSeconds(5 * random.NextDouble()));
+            var askedAt = _time.GetUtcNow().AddSeconds(100 + (5 * random.NextDouble()));
+            while (books[0].Look(default, _ => true).Regions.All(region => region.Region != names[^1] || region.Details is null))
+            {
+                _time.SetUtcNow(due.Min());
+                if (_time.GetUtcNow() >= askedAt)
+                {
+                    books[0].OnNodesWanted();
+                }
+
+                var depth = Array.IndexOf(due, due.Min());
+                Step(books, names, depth);
+                due[depth] += books[depth].Pause;
+                Assert.True(_time.GetUtcNow() < askedAt.AddMinutes(1), "The nodes were never reported.");
+            }
+
+            Assert.InRange(_time.GetUtcNow() - askedAt, TimeSpan.Zero, NodeReports.PatienceFor(names[^1], books[0].Look(default)));
+        }
+    }
+
+    private static void Step(OverviewBook[] books, RegionName[] names, int depth)
+    {
+        var book = books[depth];
+        var child = names.Skip(depth + 1).Take(1).Select(name => new ChildStatus(NodeId.Parse($"{name}-0"), name, "below:30000", new(7)));
+        if (book.IsSurveyDue)
+        {
+            book.OnSurvey([Node($"{names[depth]}-0", names[depth], 7, [.. child])], []);
+        }
+
+        if (depth == 0)
+        {
+            return;
+        }
+
+        var (isReport, wasWatched) = (book.IsReportDue, book.IsWatched);
+        if (isReport)
+        {
+            books[depth - 1].OnReport(Report(book.ToReport()));
+        }
+
+        book.OnAnswer(books[depth - 1].Answer(), isReport);
+        if (!isReport && !wasWatched && book.IsWatched)
+        {
+            Step(books, names, depth);
+        }
+    }
+
     [Fact]
     public void A_region_that_stopped_pulling_is_silent_at_the_first_look_although_its_report_is_not_due()
     {
