@@ -22,6 +22,8 @@ public sealed class LiveCluster : IAsyncDisposable
     /// <summary>The default is for one node in a process. Every full collection reads the whole table of the cache.</summary>
     public const int HotRows = 20_000;
 
+    private const int QsAttempts = 3;
+
     private readonly TempDirectory _directory = new();
     private readonly Dictionary<string, NodeSettings> _settings = [];
     private readonly Dictionary<string, NodeSettings> _first;
@@ -250,8 +252,26 @@ public sealed class LiveCluster : IAsyncDisposable
     }
 
     /// <summary>Runs <c>qs</c> in this process against a region, with time enough for a machine that is busy.</summary>
-    public Task<QsRun> QsAsync(string region, params string[] args) => QsRun.StartAsync(
-        [.. args, "--gateway", Gateway(region), .. args.Contains("--timeout") ? [] : (string[])["--timeout", "60"]]);
+    public async Task<QsRun> QsAsync(string region, params string[] args)
+    {
+        string[] timeout = args.Contains("--timeout") ? [] : ["--timeout", "60"];
+        for (var attempt = 1; ; attempt++)
+        {
+            var run = await QsRun.StartAsync([.. args, "--gateway", Gateway(region), .. timeout]);
+            if (attempt == QsAttempts || !HasMissedRunningNode(args, run))
+            {
+                return run;
+            }
+        }
+    }
+
+    /// <summary>
+    /// These commands give each node but the first only seconds, whatever their timeout is, and fail without its answer. They can
+    /// be repeated.
+    /// </summary>
+    private bool HasMissedRunningNode(string[] args, QsRun run) =>
+        args is ["replication", ..] or ["access", "certificates", ..] && run.ExitCode != 0 && _running.Count == _settings.Count
+        && (run.Output + run.Errors).Contains("does not respond", StringComparison.Ordinal);
 
     /// <summary>Waits until the node has what the hub's leader had at first, or more: others may write all the time.</summary>
     public Task LevelAsync(string node, CancellationToken stop)
