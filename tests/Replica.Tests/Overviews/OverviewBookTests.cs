@@ -45,7 +45,7 @@ public sealed class OverviewBookTests
     private static string Said(OverviewBook book) =>
         string.Join("; ", book.Look(default).Regions.Select(region => string.Create(CultureInfo.InvariantCulture, $"{region.Region} {region.State} {region.Age.TotalSeconds:0}")));
 
-    /// <summary>Each region acts as <c>OverviewGrain</c> does, and begins at a random moment.</summary>
+    /// <summary>Each region acts as <c>OverviewGrain</c> does. Their timers drift apart before qs asks.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -70,7 +70,8 @@ public sealed class OverviewBookTests
 
                 var depth = Array.IndexOf(due, due.Min());
                 Step(books, names, depth);
-                due[depth] += books[depth].Pause;
+                var drift = _time.GetUtcNow() < askedAt ? random.NextDouble() : 0;
+                due[depth] += books[depth].Pause - TimeSpan.FromSeconds(drift);
                 Assert.True(_time.GetUtcNow() < askedAt.AddMinutes(1), "The nodes were never reported.");
             }
 
