@@ -10,7 +10,6 @@ namespace Quicksilver.Processes.Tests;
 /// hop between the hub, a region that lags and another one, with their token as text, while both regions are killed (SIGKILL) and started again;
 /// every answer is judged by <see cref="SessionGuarantees"/>.
 /// </summary>
-[Trait(Tier.Name, Tier.Proof)]
 public sealed class SessionHopTests
 {
     private const string Keyspace = "hops";

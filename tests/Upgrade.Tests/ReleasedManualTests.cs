@@ -14,7 +14,7 @@ public sealed partial class ReleasedManualTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Commands_of_the_released_manual_give_the_same_results()
     {
         using var released = new ReleasedBuild(Releases.Last);

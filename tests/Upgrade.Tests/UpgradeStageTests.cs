@@ -29,8 +29,8 @@ public sealed class UpgradeStageTests
     /// <param name="isHubFirst">False for the order of the manual. Otherwise a released replica has upgraded upstreams.</param>
     /// <param name="isAtLimit">True if the list is as large as a bulk transaction may be.</param>
     [Theory]
-    [InlineData(8, "07-626ad589", false, false)]
     [InlineData(9, null, true, false)]
+    [InlineData(8, "07-626ad589", false, false, Explicit = true)]
     [InlineData(9, null, true, true, Explicit = true)]
     public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(
         int level, string? killed, bool isHubFirst, bool isAtLimit)

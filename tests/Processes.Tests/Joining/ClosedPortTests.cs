@@ -6,7 +6,6 @@ namespace Quicksilver.Processes.Tests.Joining;
 /// Goal: whichever port a firewall drops, the operator reads its endpoint. Method: <see cref="NamedMachines"/>. All ports that a join
 /// needs are closed at first, and each is opened when it has been named.
 /// </summary>
-[Trait(Testing.Tier.Name, Testing.Tier.Proof)]
 public sealed class ClosedPortTests
 {
     private const string Status = "qs status 2>&1 || true";

@@ -11,12 +11,9 @@ public sealed class NodeTableTests
 {
     private const int MaxShown = 40;
 
+    /// <summary>Certificates are limited, as in a new cluster. <see cref="WholeTableTests"/> gives them all rights.</summary>
     [Fact]
-    public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2));
-
-    /// <summary>Certificates then have the rights of a principal, and the hub checks the token of each write.</summary>
-    [Fact]
-    public Task Limited_certificates_change_no_answer() => RunAsync(Cell.Covering(axes: 2), isLimited: true);
+    public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2), isLimited: true);
 
     [Fact]
     public void The_chosen_cells_have_every_pair_and_every_rule()
@@ -35,7 +32,7 @@ public sealed class NodeTableTests
         Assert.Equal(Rules.All.Select(rule => (rule.When, rule.Answer)), table.Rows.Select(row => (row[0], row[1])));
     }
 
-    internal static async Task RunAsync(IReadOnlyList<Cell> cells, bool isLimited = false)
+    internal static async Task RunAsync(IReadOnlyList<Cell> cells, bool isLimited)
     {
         Assert.NotEmpty(cells);
         var output = TestContext.Current.TestOutputHelper!;

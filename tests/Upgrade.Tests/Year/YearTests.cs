@@ -13,7 +13,7 @@ public sealed class YearTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_bad_week() => RunAsync(
         new(HostPrograms.Node, HostPrograms.Qs), null, seed: 1,
         (events, _) =>

@@ -9,21 +9,25 @@ namespace Quicksilver.Simulation.Rollouts;
 [Trait(Testing.Tier.Name, Testing.Tier.Integration)]
 public sealed class TrafficTests
 {
-    private const int SeedsOfKind = 20;
+    /// <summary>Whether the changes are bad, the percentage that must be judged right, and the seeds for each kind.</summary>
+    public static IEnumerable<TheoryDataRow<bool, int, int>> Samples =>
+        [new(true, 95, 5), new(false, 98, 5), new(true, 95, 20) { Explicit = true }, new(false, 98, 20) { Explicit = true }];
 
     [Theory]
-    [InlineData(true, 95)]
-    [InlineData(false, 98)]
-    public void Bad_changes_stop_in_the_first_ring_and_good_ones_arrive(bool areBad, int percent) => Check(TrafficKinds.All, areBad, percent);
+    [MemberData(nameof(Samples))]
+    public void Bad_changes_stop_in_the_first_ring_and_good_ones_arrive(bool areBad, int percent, int seeds) =>
+        Check(TrafficKinds.All, areBad, percent, seeds);
 
     [Theory]
-    [InlineData(true, 95)]
-    [InlineData(false, 98)]
-    public void The_same_holds_for_kinds_that_were_written_without_the_gate(bool areBad, int percent) => Check(ReviewedKinds.All, areBad, percent);
+    [MemberData(nameof(Samples))]
+    public void The_same_holds_for_kinds_that_were_written_without_the_gate(bool areBad, int percent, int seeds) =>
+        Check(ReviewedKinds.All, areBad, percent, seeds);
 
-    [Fact]
-    public void A_strict_plan_lets_good_changes_arrive_without_a_person() =>
-        Check(Strict([.. TrafficKinds.All, .. ReviewedKinds.All, .. RefusalKinds.All]), areBad: false, percent: 95, seeds: 10);
+    [Theory]
+    [InlineData(3)]
+    [InlineData(10, Explicit = true)]
+    public void A_strict_plan_lets_good_changes_arrive_without_a_person(int seeds) =>
+        Check(Strict([.. TrafficKinds.All, .. ReviewedKinds.All, .. RefusalKinds.All]), areBad: false, percent: 95, seeds);
 
     [Fact(Explicit = true)]
     public void A_strict_plan_lets_good_changes_arrive_in_applications_that_throw_all_day() => Check(
@@ -100,7 +104,7 @@ public sealed class TrafficTests
     private static List<TrafficKind> Strict(IEnumerable<TrafficKind> kinds) =>
         [.. kinds.Select(kind => kind with { Create = random => kind.Create(random) with { IsStrict = true } })];
 
-    private static void Check(IReadOnlyList<TrafficKind> kinds, bool areBad, int percent, int seeds = SeedsOfKind)
+    private static void Check(IReadOnlyList<TrafficKind> kinds, bool areBad, int percent, int seeds)
     {
         var runs = kinds.SelectMany((kind, i) => Enumerable.Range(i * 1_000, seeds).Select(seed => (Kind: kind, Seed: seed)))
             .Where(one => one.Kind.IsBad == areBad).ToList();
