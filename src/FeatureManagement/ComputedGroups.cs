@@ -9,7 +9,8 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
     /// <summary>The names come from flags and segments, so callers cannot make it grow.</summary>
     private readonly ConcurrentDictionary<(string, string), bool> _logged = new();
 
-    public IEnumerable<string> SegmentNames => newestFirst.SelectMany(source => source.Flags.Segments.Keys);
+    public IEnumerable<string> SegmentNames =>
+        newestFirst.SelectMany(source => source.Flags.Current.Segments).Select(segment => segment.Name);
 
     private SourcePlan Plan => newestFirst[0].Plan;
 
@@ -19,18 +20,17 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
         var (caller, names) = (new CallerAttributes(user, attributes, Plan.Time) { Groups = groups }, new List<string>());
         for (var i = 0; i < newestFirst.Length; i++)
         {
-            foreach (var (name, row) in newestFirst[i].Flags.Segments)
-            {
-                if (rule?.Segments.Contains(name) != false && row.Flag.Segment is { } segment
-                    && (i == 0 || !IsReplaced(name, i)) && segment.FindUnmet(caller) is null)
-                {
-                    names.Add(name);
-                }
-            }
-
+            var flags = newestFirst[i].Flags.Current;
             if (rule is null)
             {
-                AddDraws(i, caller, names);
+                AddSegments(i, flags.Segments, caller, names);
+                AddDraws(i, flags, caller, names);
+                continue;
+            }
+
+            foreach (var name in rule.Segments)
+            {
+                AddSegments(i, flags[name].Segments, caller, names);
             }
         }
 
@@ -69,7 +69,7 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
 
     /// <summary>Null if the segment is missing, or has no valid version.</summary>
     public Segment? Find(string name) => newestFirst
-        .Select(source => source.Flags.Segments.GetValueOrDefault(name)).FirstOrDefault(found => found is not null)?.Flag.Segment;
+        .Select(source => source.Flags.Current[name].FindSegment(name)).FirstOrDefault(found => found is not null)?.Flag.Segment;
 
     public void OnMissingAttribute(string flag, string attribute)
     {
@@ -79,9 +79,19 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
         }
     }
 
-    private void AddDraws(int source, CallerAttributes caller, List<string> names)
+    private void AddSegments(int source, KeyFlag[] segments, CallerAttributes caller, List<string> names)
     {
-        var flags = newestFirst[source].Flags;
+        foreach (var row in segments)
+        {
+            if (row.Flag.Segment is { } segment && (source == 0 || !IsReplaced(row.Name, source)) && segment.FindUnmet(caller) is null)
+            {
+                names.Add(row.Name);
+            }
+        }
+    }
+
+    private void AddDraws(int source, FlagLookup flags, CallerAttributes caller, List<string> names)
+    {
         foreach (var attribute in flags.DrawnBy)
         {
             Draws.AddUnit(attribute, caller, names);
@@ -98,7 +108,9 @@ internal sealed class ComputedGroups(FlagSource[] newestFirst)
 
     private bool IsNew(string name, string detail) => !_logged.ContainsKey((name, detail)) && _logged.TryAdd((name, detail), true);
 
-    private bool IsReplaced(string segment, int source) => newestFirst.Take(source).Any(later => later.Flags.Segments.ContainsKey(segment));
+    private bool IsReplaced(string segment, int source) =>
+        newestFirst.Take(source).Any(later => later.Flags.Current[segment].FindSegment(segment) is not null);
 
-    private bool IsOverridden(string flag, int source) => newestFirst.Take(source).Any(later => later.Flags.HasValid(flag));
+    private bool IsOverridden(string flag, int source) =>
+        newestFirst.Take(source).Any(later => later.Flags.Current[flag].Winner is { Fault: null });
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Quicksilver.Configuration;
 using Quicksilver.Core;
 
@@ -16,11 +17,20 @@ internal sealed class FlagSet(SourcePlan plan)
     private readonly ConcurrentDictionary<string, bool> _asked = new(FlagNames.Comparer);
     private readonly UnusedChanges _unused = new();
     private int _askedCount;
-    private volatile Lookup _current = new([], []);
+    private volatile FlagLookup _current = FlagLookup.Empty;
+
+    /// <summary>The rows from which the lookup was made. Null if it must be made anew.</summary>
+    private RowSnapshot? _rows;
+
+    /// <summary>The version in use of each key.</summary>
     private Dictionary<string, KeyFlag> _byKey = [];
 
-    /// <summary>What was logged, so that it is not logged with every revision.</summary>
-    private HashSet<string> _reported = [];
+    /// <summary>The keys whose newest version is invalid, each with the row that is in use.</summary>
+    private ImmutableSortedDictionary<string, (KeyFlag Newest, Row InUse)> _invalid =
+        ImmutableSortedDictionary.Create<string, (KeyFlag, Row)>(ByteOrder.Instance);
+
+    /// <summary>The number of versions in use that have filters of the application.</summary>
+    private int _withFilters;
 
     /// <summary>Null until the application's services are built, which is after the first flags arrive.</summary>
     private RegisteredFilters? _filters;
@@ -32,19 +42,8 @@ internal sealed class FlagSet(SourcePlan plan)
 
     private string? _conflict;
 
-    /// <summary>One for each name, whatever its case.</summary>
-    public IEnumerable<KeyFlag> All => _current.ByName.Values;
-
-    /// <summary>By their exact names, each from the last layer that has it.</summary>
-    public Dictionary<string, KeyFlag> Segments => _current.Segments;
-
-    /// <summary>The attributes by which any flag draws.</summary>
-    public string[] DrawnBy => _current.DrawnBy;
-
-    /// <summary>The flags that have a <see cref="FlagRules.Split"/>.</summary>
-    public Flag[] WithSplit => _current.WithSplit;
-
-    public bool HasValid(string name) => _current.ByName.GetValueOrDefault(name) is { Fault: null };
+    /// <summary>A read of it is not a use of a flag.</summary>
+    public FlagLookup Current => _current;
 
     /// <summary>The last layer that has the name in any case wins; within it, the exact spelling.</summary>
     public KeyFlag? Find(string name)
@@ -55,18 +54,17 @@ internal sealed class FlagSet(SourcePlan plan)
         }
 
         // The flags are taken first, so that an evaluation of a new version always finds its change.
-        var (byName, bySpelling) = _current;
+        var current = _current;
         _unused.OnRead(name);
-        var winner = byName.GetValueOrDefault(name);
-        return bySpelling.GetValueOrDefault(name) is { } exact && exact.Layer == winner!.Layer ? exact : winner;
+        return current[name].FindFlag(name);
     }
 
     /// <summary>Judges the flags by the filters from now on. The newest state must be applied again afterwards.</summary>
     /// <param name="conflict">Why the application does not use these flags, or null.</param>
     public void Learn(RegisteredFilters filters, string? conflict)
     {
-        (_filters, _conflict, _byKey) = (filters, conflict, []);
-        foreach (var flag in (_first?.Rows ?? []).Select(Read).OfType<KeyFlag>())
+        (_filters, _conflict, _byKey, _rows) = (filters, conflict, [], null);
+        foreach (var flag in (_first?.Rows ?? RowSnapshot.Empty).Select(Read).OfType<KeyFlag>())
         {
             _byKey[flag.Row.Key] = flag;
         }
@@ -77,50 +75,69 @@ internal sealed class FlagSet(SourcePlan plan)
     public Applied Apply(KeyspaceState state)
     {
         _first ??= _filters is null ? state : null;
-        var byKey = new Dictionary<string, KeyFlag>(state.Rows.Length);
-        var next = new Lookup(new(state.Rows.Length, FlagNames.Comparer), []);
-        var reported = new HashSet<string>();
-        bool IsNew(string cause) => reported.Add(cause) && !_reported.Contains(cause);
-        var problem = _conflict;
-        var invalid = new List<KeyFlag>();
-        foreach (var newest in state.Rows.Select(Read).OfType<KeyFlag>())
+        var (from, invalid) = _rows is null ? (FlagLookup.Empty, _invalid.Clear()) : (_current, _invalid);
+        List<(string Key, string Name, KeyFlag? InUse)> changes = [];
+        foreach (var (old, row) in state.Rows.ChangesSince(_rows ?? RowSnapshot.Empty))
         {
-            var flag = newest;
-            if (newest.Problem is { } cause)
+            var key = (row ?? old)!.Key;
+            var flag = row is null ? null : Read(row);
+            invalid = invalid.Remove(key);
+            if (flag is { Problem: { } cause } newest)
             {
-                problem ??= cause;
-                invalid.Add(newest);
-                if (IsNew(cause))
+                if (cause != _invalid.GetValueOrDefault(key).Newest?.Problem)
                 {
                     plan.Logger.FlagRejected(plan.Keyspace, cause);
                 }
 
-                flag = _byKey.GetValueOrDefault(flag.Row.Key) is { Fault: null } valid ? valid : flag;
+                flag = _byKey.GetValueOrDefault(key) is { Fault: null } valid ? valid : flag;
+                invalid = invalid.Add(key, (newest, flag.Row));
             }
 
-            byKey[flag.Row.Key] = flag;
-            if (next.Add(flag) is { } collision && IsNew(collision))
+            if ((flag ?? _byKey.GetValueOrDefault(key)) is { } named)
             {
-                plan.Logger.KeyIgnored(plan.Keyspace, collision);
+                changes.Add((key, named.Name, flag));
             }
         }
 
-        next.FindDraws();
+        var next =
+            from.With([.. changes.GroupBy(change => change.Name, FlagNames.Comparer).Select(same => (same.Key, Replace(from, same)))]);
         _unused.OnApplying(state, rows => rows.Select(row => Track(row, next)).OfType<TrackedChange>());
-        (_current, _byKey, _reported) = (next, byKey, reported);
-
-        // A filter that is not checked yet must not replace a valid version in the cache file.
-        var isChecked = _filters is not null || !byKey.Values.Any(flag => flag.CustomFilters.Any());
-        return new([.. byKey.Values.Select(flag => flag.Row)], problem)
+        (_byKey, _withFilters) = _rows is null ? (new(changes.Count), 0) : (_byKey, _withFilters);
+        foreach (var (key, _, flag) in changes)
         {
-            IsCached = isChecked, Faults = FaultsOf(invalid), Unused = _unused.List(),
+            _withFilters -= _byKey.Remove(key, out var old) && old.CustomFilters.Any() ? 1 : 0;
+            _withFilters += flag is not null && _byKey.TryAdd(key, flag) && flag.CustomFilters.Any() ? 1 : 0;
+        }
+
+        (_current, _rows, _invalid) = (next, state.Rows, invalid);
+        var inUse = state.Rows.Where(row => NameOf(row) is not null).Select(row => invalid.GetValueOrDefault(row.Key).InUse ?? row);
+        return new(inUse, _conflict ?? invalid.Values.FirstOrDefault().Newest?.Problem)
+        {
+            // A filter that is not checked yet must not replace a valid version in the cache file.
+            IsCached = _filters is not null || _withFilters == 0,
+            Faults = FaultsOf(invalid.Values.Select(one => one.Newest)), Unused = _unused.List(),
         };
     }
 
-    /// <summary>Null unless the row is the flag that its name finds. A segment is used through other flags, so it counts as used.</summary>
-    private TrackedChange? Track(Row row, Lookup next)
+    /// <summary>Applies the changes of one name, and logs the collisions that are new.</summary>
+    private Namesakes Replace(FlagLookup from, IGrouping<string, (string Key, string Name, KeyFlag? InUse)> changes)
     {
-        if (Read(row) is not { Fault: null } flag || Segment.IsName(flag.Name) || next.ByName.GetValueOrDefault(flag.Name)?.Row != row)
+        var kept = from[changes.Key].Keys.Where(flag => !changes.Any(change => change.Key == flag.Row.Key));
+        KeyFlag[] keys = [.. kept, .. changes.Select(change => change.InUse).OfType<KeyFlag>()];
+        Array.Sort(keys, (one, other) => ByteOrder.Instance.Compare(one.Row.Key, other.Row.Key));
+        var next = new Namesakes(keys);
+        foreach (var collision in next.Collisions is [] ? [] : next.Collisions.Except(_current[changes.Key].Collisions))
+        {
+            plan.Logger.KeyIgnored(plan.Keyspace, collision);
+        }
+
+        return next;
+    }
+
+    /// <summary>Null unless the row is the flag that its name finds. A segment is used through other flags, so it counts as used.</summary>
+    private TrackedChange? Track(Row row, FlagLookup next)
+    {
+        if (Read(row) is not { Fault: null } flag || Segment.IsName(flag.Name) || next[flag.Name].Winner?.Row.Key != row.Key)
         {
             return null;
         }
@@ -130,7 +147,7 @@ internal sealed class FlagSet(SourcePlan plan)
     }
 
     /// <summary>A flag with a foreign filter is a fault from the moment at which the application asks for it.</summary>
-    private IEnumerable<ReaderFault> FaultsOf(List<KeyFlag> invalid) => invalid
+    private IEnumerable<ReaderFault> FaultsOf(IEnumerable<KeyFlag> invalid) => invalid
         .Where(flag => !flag.IsForeign || Volatile.Read(ref _askedCount) >= MaxAsked || _asked.ContainsKey(flag.Name))
         .OrderByDescending(flag => flag.Row.Revision).Select(flag => new ReaderFault($"key {flag.Row.Key}", flag.Problem!))
         .Concat(_conflict is { } conflict ? [new(null, conflict)] : []);
@@ -152,65 +169,18 @@ internal sealed class FlagSet(SourcePlan plan)
 
     private KeyFlag? Parse(Row row)
     {
-        var layer = plan.LayerOf(row.Key);
-        if (layer < 0 || KeyLayers.FlagNameOf(plan.Prefixes[layer], row.Key) is not { Length: > 0 } name)
+        if (NameOf(row) is not { } name)
         {
             return null;
         }
 
         var flag = Flag.Read(name, row.Text, isInApplication: true);
-        return new(row, layer, flag, flag.Fault?.WithoutValues);
+        return new(row, plan.LayerOf(row.Key), flag, flag.Fault?.WithoutValues);
     }
+
+    /// <summary>Null if the key is not a flag.</summary>
+    private string? NameOf(Row row) =>
+        plan.LayerOf(row.Key) is >= 0 and var layer && KeyLayers.FlagNameOf(plan.Prefixes[layer], row.Key) is [_, ..] name ? name : null;
 
     private sealed record Parsed(KeyFlag? Flag, RegisteredFilters? Filters);
-
-    /// <param name="BySpelling">Only flags whose name another one has in another case.</param>
-    private sealed record Lookup(Dictionary<string, KeyFlag> ByName, Dictionary<string, KeyFlag> BySpelling)
-    {
-        public Dictionary<string, KeyFlag> Segments { get; } = [];
-
-        public string[] DrawnBy { get; private set; } = [];
-
-        public Flag[] WithSplit { get; private set; } = [];
-
-        /// <summary>After the last <see cref="Add"/>.</summary>
-        public void FindDraws()
-        {
-            var inUse = ByName.Values.Concat(BySpelling.Values.Where(exact => exact.Layer == ByName[exact.Name].Layer));
-            Flag[] drawing = [.. inUse.Select(one => one.Flag).Where(flag => flag.Rules?.DrawnBy.Length > 0).Distinct()];
-            DrawnBy = [.. drawing.SelectMany(flag => flag.Rules!.DrawnBy).Distinct()];
-            WithSplit = Array.FindAll(drawing, flag => flag.Rules!.Split is not null);
-        }
-
-        /// <summary>In byte order. Returns a warning if another key of the same layer has the name.</summary>
-        public string? Add(KeyFlag flag)
-        {
-            if (Segment.IsName(flag.Name) && !(Segments.GetValueOrDefault(flag.Name)?.Layer > flag.Layer))
-            {
-                Segments[flag.Name] = flag;
-            }
-
-            if (flag.Flag.IsSegment)
-            {
-                return null;
-            }
-
-            var other = ByName.GetValueOrDefault(flag.Name);
-
-            // A valid flag wins over an invalid one of any layer.
-            if (other is null || (flag.Fault is null, flag.Layer).CompareTo((other.Fault is null, other.Layer)) >= 0)
-            {
-                ByName[flag.Name] = flag;
-            }
-
-            if (other?.Layer != flag.Layer)
-            {
-                return null;
-            }
-
-            BySpelling[other.Name] = other;
-            BySpelling[flag.Name] = flag;
-            return $"key '{other.Row.Key}' names the same flag as key '{flag.Row.Key}', which wins unless the other spelling is asked for. Delete one.";
-        }
-    }
 }

@@ -39,7 +39,8 @@ internal sealed class FlagSources : IFlagSegments, IDisposable
 
     public ComputedGroups Groups { get; }
 
-    public IEnumerable<KeyFlag> All => _own.Names.Select(name => Find(name)!).Concat(_newestFirst.SelectMany(source => source.Flags.All));
+    public IEnumerable<KeyFlag> All =>
+        _own.Names.Select(name => Find(name)!).Concat(_newestFirst.SelectMany(source => source.Flags.Current.All));
 
     public KeyFlag? Find(string name)
     {

@@ -60,7 +60,7 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
     {
         if (_cache?.Read() is { } cached)
         {
-            Array.ForEach(cached.Rows, _rows.Put);
+            cached.Rows.ToList().ForEach(_rows.Put);
             _position = new(cached.Cursor, cached.Revision, 0);
             Hand(cached);
         }
@@ -154,7 +154,7 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
             if (_unpublished > 0 && !stop.IsCancellationRequested)
             {
                 _unpublished = 0;
-                HandAndCache(new(_position.Cursor, _position.Revision, _rows.ToArray()));
+                HandAndCache(new(_position.Cursor, _position.Revision, _rows.Snapshot()));
             }
 
             return _position.Revision;
@@ -184,7 +184,7 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
     {
         if (Hand(state) is { InUse: { } inUse, IsCached: true })
         {
-            _cache?.Offer(state with { Rows = inUse });
+            _cache?.Offer(new(state.Cursor, state.Revision, inUse));
         }
     }
 

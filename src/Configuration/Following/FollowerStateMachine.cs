@@ -118,7 +118,7 @@ internal sealed class FollowerStateMachine(SourcePlan plan, FollowedState state,
     {
         if (json.TryGetProperty("changes", out var changes))
         {
-            _attempt.Rows.Apply(changes);
+            WatchLine.Apply(changes, _attempt.Rows, _attempt.LeftOut);
         }
 
         if (!json.TryGetProperty("loaded", out _))
@@ -136,7 +136,7 @@ internal sealed class FollowerStateMachine(SourcePlan plan, FollowedState state,
         }
 
         _attempt.Pending = line;
-        return Fetch(_attempt.Rows.LeftOut, line.Revision);
+        return Fetch(_attempt.LeftOut.Count == 0 ? [] : [.. _attempt.Rows.Snapshot().Where(_attempt.LeftOut.Contains)], line.Revision);
     }
 
     private StreamStep OnChange(WatchLine line)
@@ -291,6 +291,8 @@ internal sealed class FollowerStateMachine(SourcePlan plan, FollowedState state,
 
         /// <summary>The rows of that load. They belong to the state once it is complete.</summary>
         public RowSet Rows { get; } = new();
+
+        public HashSet<Row> LeftOut { get; } = [];
 
         public TimeSpan Patience { get; set; }
 

@@ -14,11 +14,13 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
 
     private readonly object _gate = new();
     private readonly object _writing = new();
-    private KeyspaceState? _pending;
+    private Content? _pending;
     private ITimer? _timer;
     private bool _isScheduled;
     private bool _isDisposed;
     private bool _hasFailed;
+
+    internal sealed record Content(string Cursor, long Revision, IEnumerable<Row> Rows);
 
     private string Selection => string.Join('&', plan.Prefixes.Prepend(plan.Keyspace).Select(Uri.EscapeDataString));
 
@@ -40,13 +42,13 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
                 throw new InvalidDataException("It is for another keyspace, other prefixes or another version of the package.");
             }
 
-            var state = new KeyspaceState(reader.ReadString(), reader.ReadInt64(), new Row[reader.ReadInt32()]);
-            for (var i = 0; i < state.Rows.Length; i++)
+            var (cursor, revision, rows) = (reader.ReadString(), reader.ReadInt64(), new RowSet());
+            for (var left = reader.ReadInt32(); left > 0; left--)
             {
-                state.Rows[i] = new(reader.ReadString(), reader.ReadBoolean() ? reader.ReadString() : null, reader.ReadInt64());
+                rows.Put(new(reader.ReadString(), reader.ReadBoolean() ? reader.ReadString() : null, reader.ReadInt64()));
             }
 
-            return state;
+            return new(cursor, revision, rows.Snapshot());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
@@ -59,7 +61,7 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
         }
     }
 
-    public void Offer(KeyspaceState state)
+    public void Offer(Content state)
     {
         lock (_gate)
         {
@@ -77,7 +79,7 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
     {
         lock (_writing)
         {
-            KeyspaceState? state;
+            Content? state;
             lock (_gate)
             {
                 (state, _pending, _isScheduled) = (_pending, null, false);
@@ -107,7 +109,7 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
         }
     }
 
-    private void Write(Stream file, KeyspaceState state)
+    private void Write(Stream file, Content state)
     {
         using var hash = SHA256.Create();
         using (var writer = new BinaryWriter(new BufferedStream(new CryptoStream(file, hash, CryptoStreamMode.Write, leaveOpen: true), 16 * 1024)))
@@ -116,7 +118,7 @@ internal sealed class StateCache(SourcePlan plan) : IDisposable
             writer.Write(Selection);
             writer.Write(state.Cursor);
             writer.Write(state.Revision);
-            writer.Write(state.Rows.Length);
+            writer.Write(state.Rows.Count());
             foreach (var row in state.Rows)
             {
                 writer.Write(row.Key);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quicksilver.Core;
 
 namespace Quicksilver.Configuration;
@@ -39,15 +40,19 @@ internal sealed class UnusedChanges
     /// <summary>Beyond this number, the oldest changes count as used.</summary>
     private const int MaxChanges = 1_000;
 
-    private static readonly Comparer<Row> s_byKey = Comparer<Row>.Create((one, other) => ByteOrder.Instance.Compare(one.Key, other.Key));
+    /// <summary>The changes by the names of their settings or flags.</summary>
+    private readonly ConcurrentDictionary<string, TrackedChange[]> _byName = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The changes by the sections in which they add or remove a setting, at any depth.</summary>
+    private readonly ConcurrentDictionary<string, TrackedChange[]> _bySection = new(StringComparer.OrdinalIgnoreCase);
 
     private volatile TrackedChange[] _changes = [];
 
-    /// <summary>By the names of settings or flags. Null while all changes are used, so that a read then costs only this check.</summary>
-    private Dictionary<string, TrackedChange[]>? _unread;
+    /// <summary>The same array, but null while all changes are used, so that a read then costs only this check.</summary>
+    private TrackedChange[]? _unread;
 
-    /// <summary>Of the state that was applied last. The first state is not a change.</summary>
-    private long _revision = long.MaxValue;
+    /// <summary>The state that was applied last. The first state is not a change.</summary>
+    private KeyspaceState? _applied;
 
     private volatile CountedReads? _counted;
 
@@ -58,16 +63,34 @@ internal sealed class UnusedChanges
     /// <param name="describe">Gets the rows that have changed. Those that it leaves out count as used.</param>
     public void OnApplying(KeyspaceState state, Func<Row[], IEnumerable<TrackedChange>> describe)
     {
-        var changed = state.IsTested ? Array.FindAll(state.Rows, row => row.Revision > _revision) : [];
-        _revision = state.Revision;
-        bool IsLatest(Row row) => Array.BinarySearch(state.Rows, row, s_byKey) is >= 0 and var i && state.Rows[i].Revision == row.Revision;
-        var earlier = _changes.Where(change => state.IsTested && (!change.IsUsed || change.FindDue is not null) && IsLatest(change.Row));
-        _changes = [.. (changed.Length > 0 ? describe(changed) : []).Concat(earlier).Take(MaxChanges)];
+        var (before, after) = (_applied ?? state, _applied = state);
+        var rows = state.IsTested ? after.Rows.ChangesSince(before.Rows).ToList() : [];
+        Row[] changed = [.. rows.Select(row => row.New).OfType<Row>().Where(row => row.Revision > before.Revision)];
+        var outdated = rows.Where(row => row.Old?.Revision != row.New?.Revision).Select(row => row.Old?.Key).ToHashSet();
+        var earlier = _changes.Where(change =>
+            state.IsTested && (!change.IsUsed || change.FindDue is not null) && !outdated.Contains(change.Row.Key));
+        TrackedChange[] next = [.. (changed.Length > 0 ? describe(changed) : []).Concat(earlier).Take(MaxChanges)];
+        Index(next.Except(_changes), (all, change) => [.. all, change]);
+        Index(_changes.Except(next), (all, change) => Array.FindAll(all, other => other != change));
+        _changes = next;
+        Volatile.Write(ref _unread, Array.TrueForAll(next, IsRead) ? null : next);
+    }
 
-        var unread = _changes.Where(change => !change.IsUsed).SelectMany(change => change.Names, (change, name) => (change, name))
-            .GroupBy(one => one.name, one => one.change, StringComparer.OrdinalIgnoreCase)
-            .ToDictionary(all => all.Key, all => all.ToArray(), StringComparer.OrdinalIgnoreCase);
-        Volatile.Write(ref _unread, unread.Count > 0 ? unread : null);
+    private static bool IsRead(TrackedChange change) => change.IsUsed || change.Names.Length == 0;
+
+    private void Index(IEnumerable<TrackedChange> changes, Func<TrackedChange[], TrackedChange, TrackedChange[]> edit)
+    {
+        foreach (var change in changes)
+        {
+            var sections = change.AddedOrRemoved.SelectMany(SettingsMap.SectionsOf).Distinct(StringComparer.OrdinalIgnoreCase);
+            foreach (var (index, name) in change.Names.Select(name => (_byName, name)).Concat(sections.Select(name => (_bySection, name))))
+            {
+                if ((index[name] = edit(index.GetValueOrDefault(name, []), change)) is [])
+                {
+                    index.TryRemove(name, out _);
+                }
+            }
+        }
     }
 
     /// <summary>Notifies the application of a change. Its reads in that call are uses, except for those that nothing has asked for.</summary>
@@ -97,7 +120,7 @@ internal sealed class UnusedChanges
     /// <summary>On the path of each read of a setting, and of each evaluation of a flag.</summary>
     public void OnRead(string name)
     {
-        if (Volatile.Read(ref _unread) is { } unread && unread.TryGetValue(name, out var changes))
+        if (Volatile.Read(ref _unread) is not null && _byName.TryGetValue(name, out var changes))
         {
             foreach (var change in changes)
             {
@@ -109,9 +132,9 @@ internal sealed class UnusedChanges
     /// <param name="section">Whose children the application has listed; null for the root.</param>
     public void OnListed(string? section)
     {
-        foreach (var change in _changes)
+        foreach (var change in section is null ? _changes : _bySection.GetValueOrDefault(section, []))
         {
-            if (!change.IsUsed && change.AddedOrRemoved.Any(path => section is null || SettingsMap.IsWithin(path, section)))
+            if (!change.IsUsed && change.AddedOrRemoved.Length > 0)
             {
                 OnRead(change);
             }
@@ -133,7 +156,7 @@ internal sealed class UnusedChanges
     /// <summary>Each enumeration has the reads up to that moment.</summary>
     public IEnumerable<UnusedChange> List()
     {
-        if (Volatile.Read(ref _unread) is { } unread && unread.Values.All(changes => Array.TrueForAll(changes, change => change.IsUsed)))
+        if (Volatile.Read(ref _unread) is { } unread && Array.TrueForAll(unread, IsRead))
         {
             Interlocked.CompareExchange(ref _unread, null, unread);
         }

@@ -1,209 +1,167 @@
+using System.Collections.Immutable;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Core;
-using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
-/// <summary>The settings of one revision, each with the key that it comes from. Immutable once it is built.</summary>
-internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> settings)
+/// <summary>
+/// The settings of one revision, each with the key that it comes from. Immutable; it shares what is unchanged with earlier
+/// maps.
+/// </summary>
+internal sealed class SettingsMap(SettingsTree tree, ImmutableSortedSet<PathClaim> faults,
+    ImmutableSortedDictionary<PathClaim, ReaderFault> conflicts)
 {
-    private const string JsonSuffix = ".json";
+    /// <summary>A load is applied in steps, so that its temporary objects die young.</summary>
+    private const int RowsPerStep = 1_000;
 
-    public static readonly SettingsMap Empty = new([]);
+    public static readonly SettingsMap Empty =
+        new(SettingsTree.Empty, ImmutableSortedSet.Create<PathClaim>(PathClaim.Order),
+            ImmutableSortedDictionary.Create<PathClaim, ReaderFault>(PathClaim.Order));
 
-    private readonly Dictionary<string, (string? Value, Row? Row)> _settings = settings;
+    private readonly SettingsTree _tree = tree;
 
-    /// <param name="Json">Null for a plain value.</param>
-    private sealed record Parsed(int Layer, string Path, JsonSettings? Json, ReaderFault? Fault = null);
-
-    /// <param name="ignored">Gets a sentence for each key that has no effect.</param>
-    /// <param name="faults">Gets one for each key that cannot be parsed. The map lacks their settings.</param>
-    public static SettingsMap Of(SourcePlan plan, Row[] rows, int capacity, HashSet<string> ignored, List<ReaderFault> faults)
-    {
-        var settings = new Dictionary<string, (string? Value, Row? Row)>(Math.Max(capacity, rows.Length), StringComparer.OrdinalIgnoreCase);
-        var conflicts = new Dictionary<string, ReaderFault>(StringComparer.OrdinalIgnoreCase);
-        Parsed ParsedOf(Row row) => (Parsed)(row.Parsed ??= Parse(plan, row));
-        void Set(string path, string? value, Row row)
-        {
-            if (!settings.TryAdd(path, (value, row)))
-            {
-                if (settings[path] is ({ } lost, { } other) && other != row && ParsedOf(other).Layer == ParsedOf(row).Layer)
-                {
-                    ignored.Add($"key '{other.Key}' sets '{path}', and so does key '{row.Key}', which wins. Delete one.");
-
-                    // A single key may be meant to override a part of a JSON section.
-                    if (lost != value && ParsedOf(other).Json is null && ParsedOf(row).Json is null)
-                    {
-                        conflicts[path] = new(
-                            $"key {other.Key}", $"Key '{other.Key}' has no effect, because key '{row.Key}' sets '{path}' to another value. Delete one.");
-                    }
-                }
-
-                settings[path] = (value, row);
-            }
-        }
-
-        var arrays = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        for (var layer = 0; layer < plan.Prefixes.Length; layer++)
-        {
-            var own = Array.FindAll(rows, row => ParsedOf(row).Layer == layer);
-            var ownArrays = own.SelectMany(row => ParsedOf(row).Json?.Arrays ?? []).ToHashSet(StringComparer.OrdinalIgnoreCase);
-            RemoveBelow(settings, ownArrays);
-            arrays.UnionWith(ownArrays);
-            foreach (var row in own)
-            {
-                var parsed = ParsedOf(row);
-                if (parsed.Fault is { } fault)
-                {
-                    faults.Add(fault);
-                }
-                else if (parsed.Json is { } json)
-                {
-                    json.Values.ForEach(pair => Set(pair.Key, pair.Value, row));
-                }
-                else if (row.Text is null || parsed.Path.Length == 0)
-                {
-                    ignored.Add(row.Text is null ? $"the value of {row} is not text." : $"{row} has no name after its prefix.");
-                }
-                else
-                {
-                    Set(parsed.Path, row.Text, row);
-                }
-            }
-        }
-
-        foreach (var (path, value) in plan.Overrides)
-        {
-            settings[path] = (value, null);
-        }
-
-        return new(settings) { Arrays = arrays, Conflicts = [.. conflicts.Values] };
-    }
-
-    private static Parsed Parse(SourcePlan plan, Row row)
-    {
-        var layer = plan.LayerOf(row.Key);
-        var name = layer < 0 ? "" : row.Key[plan.Prefixes[layer].Length..];
-        var isJson = name.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
-
-        // A prefix may have been written without its slash.
-        var path = (isJson ? name[..^JsonSuffix.Length] : name).Replace("__", ":", StringComparison.Ordinal).Replace('/', ':').Trim(':');
-        try
-        {
-            return new(layer, path, isJson ? JsonSettings.Parse(row.Text, path, mustBeObject: path.Length == 0) : null);
-        }
-        catch (FormatException e)
-        {
-            return new(layer, path, null, new($"key {row.Key}", $"The value of {row} {e.Message}."));
-        }
-    }
-
-    /// <summary>An array replaces that of an earlier layer whole; merged by index, it would inherit elements and their fields.</summary>
-    private static void RemoveBelow(Dictionary<string, (string? Value, Row? Row)> settings, HashSet<string> arrays)
-    {
-        if (arrays.Count == 0)
-        {
-            return;
-        }
-
-        foreach (var path in settings.Keys.Where(path => IsInAny(arrays, path)))
-        {
-            settings.Remove(path);
-        }
-    }
-
-    private static bool IsInAny(HashSet<string> sections, string? path)
-    {
-        for (var section = path; sections.Count > 0 && section is not null; section = ConfigurationPath.GetParentPath(section))
-        {
-            if (sections.Contains(section))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    public int Count => _settings.Count;
+    /// <summary>One for each key that cannot be parsed. The map lacks their settings.</summary>
+    public IEnumerable<ReaderFault> Faults => faults.Select(claim => new ReaderFault($"key {claim.Row!.Key}", claim.Value!));
 
     /// <summary>One for each setting to which two keys of one prefix give different values.</summary>
-    public ReaderFault[] Conflicts { get; private init; } = [];
+    public IEnumerable<ReaderFault> Conflicts => conflicts.Values;
 
-    /// <summary>The sections that are JSON arrays.</summary>
-    public HashSet<string> Arrays { get; private init; } = [];
+    /// <summary>The map without any keys, which has only the overrides.</summary>
+    public static SettingsMap Of(SourcePlan plan) =>
+        Empty.With([], plan.Overrides.Select((pair, index) => new PathClaim(pair.Key, pair.Value, null, PathClaim.OverrideLayer, index)));
+
+    public SettingsMap With(SourcePlan plan, IEnumerable<(Row? Old, Row? New)> changes) =>
+        changes.Chunk(RowsPerStep).Aggregate(this, (map, some) =>
+        map.With(some.SelectMany(change => PathClaim.Of(plan, change.Old)), some.SelectMany(change => PathClaim.Of(plan, change.New))));
+
+    public SettingsMap With(string path, string? value) => With([], [new(path, value, null, PathClaim.ProcessLayer)]);
+
+    private SettingsMap With(IEnumerable<PathClaim> removed, IEnumerable<PathClaim> added)
+    {
+        static bool IsFault(PathClaim claim) => claim.Kind == ClaimKind.Fault;
+        var (nextFaults, nextConflicts) = (faults, conflicts);
+        var next = _tree.With(removed, added, (before, after) =>
+        {
+            if (Array.Exists(before, IsFault) || Array.Exists(after, IsFault))
+            {
+                nextFaults = nextFaults.Except(before.Where(IsFault)).Union(after.Where(IsFault));
+            }
+
+            if (before.Length > 1 || after.Length > 1)
+            {
+                nextConflicts = nextConflicts.RemoveRange(before).SetItems(ConflictOf(after));
+            }
+        });
+        return new(next, nextFaults, nextConflicts);
+    }
+
+    /// <summary>The pairs of keys of one prefix that set one path.</summary>
+    private static IEnumerable<(PathClaim Lost, PathClaim Won)> Overlaps(PathClaim[] claims) =>
+        claims.Zip(claims.Skip(1), (lost, won) => (lost, won))
+        .Where(pair => pair is { lost.Value: not null, won.Kind: ClaimKind.Value } && pair.lost.Layer == pair.won.Layer
+            && pair.lost.Row != pair.won.Row);
+
+    /// <summary>A single key may be meant to override a part of a JSON section, so only plain keys conflict.</summary>
+    private static IEnumerable<KeyValuePair<PathClaim, ReaderFault>> ConflictOf(PathClaim[] claims) =>
+        from pair in Overlaps(claims).Where(pair => pair is { Lost.Index: < 0, Won.Index: < 0 } && pair.Lost.Value != pair.Won.Value)
+            .TakeLast(1)
+        let key = pair.Lost.Row!.Key
+        select KeyValuePair.Create(pair.Won, new ReaderFault(
+            $"key {key}",
+            $"Key '{key}' has no effect, because key '{pair.Won.Row!.Key}' sets '{pair.Won.Path}' to another value. Delete one."));
+
+    private static IEnumerable<(PathClaim Claim, string Cause)> IgnoredOf(PathNode node) => node.More is null ? [] : Overlaps(node.Claims)
+        .Select(pair => (pair.Won,
+        $"key '{pair.Lost.Row!.Key}' sets '{pair.Won.Path}', and so does key '{pair.Won.Row!.Key}', which wins. Delete one."))
+        .Concat(node.Claims.Where(claim => claim.Kind == ClaimKind.Ignored).Select(claim => (claim, claim.Value!)));
+
+    /// <summary>A sentence for each key that has no effect, unless it was true of an earlier map too.</summary>
+    public IEnumerable<string> IgnoredSince(SettingsMap before) => _tree.Nodes.ChangesSince(before._tree.Nodes)
+        .Where(change => change.New.More?.Claims.Length > 0)
+        .SelectMany(change => IgnoredOf(change.New).ExceptBy(IgnoredOf(change.Old).Select(one => one.Cause), one => one.Cause))
+        .OrderBy(one => one.Claim, PathClaim.Order).Select(one => one.Cause);
+
+    /// <summary>True for a section that is a JSON array.</summary>
+    public bool IsArray(string path) => _tree.Arrays.Find(path) is not null;
 
     /// <summary>True for an array, and for all that is below it.</summary>
-    public bool IsInArray(string? path) => IsInAny(Arrays, path);
+    public bool IsInArray(string? path) => path is not null && _tree.ArrayLayerOf(path) >= 0;
 
-    public bool HasChildren(string section) => GetChildKeys([], section).Any();
+    /// <summary>The arrays in which anything may differ from an earlier map.</summary>
+    public IEnumerable<string> ArraysChangedSince(SettingsMap before) =>
+        _tree.Arrays.IsEmpty ? [] : _tree.Nodes.ChangesSince(before._tree.Nodes)
+        .SelectMany(change => change.New.Claims.Concat(change.Old.Claims).Take(1)).SelectMany(claim => SectionsOf(claim.Path))
+        .Select(section => _tree.Arrays.Find(section)).OfType<PathClaim>().Distinct().Order(PathClaim.Order).Select(array => array.Path);
+
+    /// <summary>True if there is a setting at or below a path. The empty one stands for the root.</summary>
+    public bool Has(string section) => (section.Length == 0 ? _tree.Top.Min : _tree.Nodes.Find(section).First)?.Kind == ClaimKind.Value;
+
+    public bool HasChildren(string section) => _tree.Nodes.Find(section).Children.Min?.Kind == ClaimKind.Value;
 
     public bool TryGet(string path, out string? value, out Row? row)
     {
-        var isFound = _settings.TryGetValue(path, out var setting);
-        (value, row) = setting;
-        return isFound;
+        var setting = _tree.Nodes.Find(path).Setting;
+        (value, row) = (setting?.Value, setting?.Row);
+        return setting is not null;
     }
 
-    public IEnumerable<string> GetChildKeys(IEnumerable<string> earlier, string? section)
-    {
-        var prefix = section is null ? "" : section + ":";
-        var children = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        foreach (var path in _settings.Keys)
-        {
-            if (path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-            {
-                children.Add(path[prefix.Length..(path.IndexOf(':', prefix.Length) is var end and >= 0 ? end : path.Length)]);
-            }
-        }
-
-        return children.Concat(IsInArray(section) ? [] : earlier).Order(ConfigurationKeyComparer.Instance);
-    }
-
-    /// <summary>A setting and all that are below it.</summary>
-    public SettingsMap Within(string section) => section.Length == 0 ? this : new(new(
-        _settings.Where(pair => $"{pair.Key}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase)),
-        StringComparer.OrdinalIgnoreCase));
+    public IEnumerable<string> GetChildKeys(IEnumerable<string> earlier, string? section) =>
+        (section is null ? _tree.Top : _tree.Nodes.Find(section).Children).All.TakeWhile(first => first.Kind == ClaimKind.Value)
+            .Select(first => first.Path[((section?.Length ?? -1) + 1)..SettingsTree.EndOfChild(section, first)])
+            .Concat(IsInArray(section) ? [] : earlier).Order(ConfigurationKeyComparer.Instance);
 
     public bool HasSameValues(SettingsMap other) =>
-        Count == other.Count && Arrays.SetEquals(other.Arrays)
-        && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);
+        !Differences(other).Any() && _tree.Arrays.ChangesSince(other._tree.Arrays).TrueForAll(change => change is (not null, not null));
 
     /// <summary>The settings that differ from an earlier map, each with its key. A deleted one has no value, and its former key.</summary>
-    public List<SettingChange> ChangesSince(SettingsMap before) =>
+    /// <param name="section">Only this setting and those below it count. The empty one stands for the root.</param>
+    public List<SettingChange> ChangesSince(SettingsMap before, string section = "") =>
     [
-        .. _settings.Where(pair => !before._settings.TryGetValue(pair.Key, out var old) || old.Value != pair.Value.Value)
-            .Select(pair => new SettingChange(pair.Key, pair.Value.Value, pair.Value.Row)),
-        .. before._settings.Where(pair => !_settings.ContainsKey(pair.Key)).Select(pair => new SettingChange(pair.Key, null, pair.Value.Row)),
+        .. Differences(before).Select(change => (change.New, Named: change.New ?? change.Old!))
+            .Where(change => section.Length == 0 || IsWithin(change.Named.Path, section))
+            .OrderBy(change => change.New is null).ThenBy(change => change.Named, PathClaim.Order)
+            .Select(change => new SettingChange(change.Named.Path, change.New?.Value, change.Named.Row)),
     ];
 
+    private IEnumerable<(PathClaim? Old, PathClaim? New)> Differences(SettingsMap before) => _tree.Nodes.ChangesSince(before._tree.Nodes)
+        .Select(change => (Old: change.Old.Setting, New: change.New.Setting))
+        .Where(change => (change.Old is null, change.Old?.Value) != (change.New is null, change.New?.Value));
+
     /// <summary>The hidden rows, and those that have changed a setting, if only by no longer hiding an earlier layer.</summary>
-    public IEnumerable<TrackedChange> Track(Row[] changed, SettingsMap before)
+    public IEnumerable<TrackedChange> Track(SourcePlan plan, Row[] changed, SettingsMap before)
     {
         var changes = ChangesSince(before);
         var paths = changes
-            .SelectMany(change => new[] { change.Row, before._settings.GetValueOrDefault(change.Path).Row }, (change, row) => (change, row))
+            .SelectMany(change => new[] { change.Row, before._tree.Nodes.Find(change.Path).Setting?.Row }, (change, row) => (change, row))
             .ToLookup(one => one.row?.Key, one => one.change.Path);
+        var removed = changes.Where(change => change.Value is null)
+            .SelectMany(change => SectionsOf(change.Path), (change, section) => (change, section))
+            .ToLookup(one => one.section, one => one.change.Path, StringComparer.OrdinalIgnoreCase);
 
         // A row that a later layer hides wholly has no setting, so nothing can use it.
-        var visible = _settings.Values.Select(one => one.Row?.Key).ToHashSet();
-        return changed.Where(row => paths.Contains(row.Key) || !visible.Contains(row.Key)).Select(row =>
+        bool IsVisible(Row row) => PathClaim.Of(plan, row).Any(claim => _tree.Nodes.Find(claim.Path).Setting?.Row?.Key == row.Key);
+        return changed.Where(row => paths.Contains(row.Key) || !IsVisible(row)).Select(row =>
         {
             // An array also removes the elements of an earlier layer, which belong to another key.
-            var arrays = (row.Parsed as Parsed)?.Json?.Arrays ?? Enumerable.Empty<string>();
-            var removed = changes.Where(change => change.Value is null && arrays.Any(array => IsWithin(change.Path, array)));
-            string[] all = [.. paths[row.Key].Union(arrays.Any() ? removed.Select(change => change.Path) : [])];
+            var arrays = PathClaim.Of(plan, row).Where(claim => claim.Kind == ClaimKind.Array);
+            string[] all = [.. paths[row.Key].Union(arrays.SelectMany(array => removed[array.Path]))];
             return new TrackedChange(row, all)
             {
-                AddedOrRemoved = Array.FindAll(all, path => _settings.ContainsKey(path) != before._settings.ContainsKey(path)),
+                AddedOrRemoved = Array.FindAll(all, path => TryGet(path, out _, out _) != before.TryGet(path, out _, out _)),
             };
         });
     }
 
-    /// <summary>True for the section itself, and for the settings below it.</summary>
-    public static bool IsWithin(string path, string section) =>
-        path.StartsWith(section, StringComparison.OrdinalIgnoreCase) && path.AsSpan(section.Length) is [] or [':', ..];
+    /// <summary>A path, and all sections above it.</summary>
+    public static IEnumerable<string> SectionsOf(string path)
+    {
+        for (var section = path; section is not null; section = ConfigurationPath.GetParentPath(section))
+        {
+            yield return section;
+        }
+    }
 
-    public SettingsMap With(string path, string? value) =>
-        new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) }) { Arrays = Arrays, Conflicts = Conflicts };
+    /// <summary>True for the section itself, and for the settings below it.</summary>
+    private static bool IsWithin(string path, string section) =>
+        path.StartsWith(section, StringComparison.OrdinalIgnoreCase) && path.AsSpan(section.Length) is [] or [':', ..];
 }

@@ -30,8 +30,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     private volatile Trial? _trial;
     private int _isStarted;
 
+    // Of the follower's calls: the newest state and its settings, also if they were rejected.
+    private (RowSnapshot Rows, SettingsMap Map) _newest;
+
     // Of the follower's calls: what was logged, so that it is not logged with every revision.
-    private HashSet<string> _ignored = [];
     private string? _rejection;
     private string? _reloadFailure;
 
@@ -46,7 +48,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         (_plan, _checks, Earlier) = (plan, checks, earlier);
 
         // The overrides count even if no state arrives.
-        _map = SettingsMap.Of(plan, [], 0, [], []);
+        _newest = (RowSnapshot.Empty, _map = SettingsMap.Of(plan));
         Follower = new(plan, Apply);
         _recheck = plan.Time.CreateTimer(_ => Follower.ApplyAgainIf(HasRefusalEnded), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -66,19 +68,19 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     /// <summary>Only the first call loads: afterwards the settings are always current.</summary>
     public override void Load()
     {
+        Earlier.OnChanged();
         if (Interlocked.Exchange(ref _isStarted, 1) == 0)
         {
             Follower.Start();
         }
     }
 
-    private Applied Apply(KeyspaceState state)
+    public Applied Apply(KeyspaceState state)
     {
         _refusals.Clear();
-        var ignored = new HashSet<string>();
-        var faults = new List<ReaderFault>();
-        var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
-        faults.AddRange(Earlier.FindLeftOut(next));
+        var next = _newest.Map.With(_plan, state.Rows.ChangesSince(_newest.Rows));
+        _newest = (state.Rows, next);
+        List<ReaderFault> faults = [.. next.Faults, .. Earlier.FindLeftOut(next)];
         faults.AddRange(_checks.Select(check => Check(check, next)).OfType<ReaderFault>());
         var (before, isChanged) = (_map, !next.HasSameValues(_map));
         faults.AddRange(faults.Count == 0 && isChanged ? [.. _plan.Validators.All.Select(options => Validate(options, next)).OfType<ReaderFault>()] : []);
@@ -96,19 +98,21 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
             return new(null, faults[0].Text) { Faults = faults.Concat(FaultsInUse()) };
         }
 
-        foreach (var cause in ignored.Except(_ignored))
+        foreach (var cause in next.IgnoredSince(before))
         {
             _plan.Logger.KeyIgnored(_plan.Keyspace, cause);
         }
 
-        (_ignored, _rejection) = (ignored, null);
-        _unused.OnApplying(state, rows => next.Track(rows, before));
+        _rejection = null;
+        _unused.OnApplying(state, rows => next.Track(_plan, rows, before));
         lock (_setting)
         {
             _map = next;
-            foreach (var (section, _) in _rejected.Where(pair => !pair.Value.Values.HasSameValues(next.Within(pair.Key))))
+            foreach (var (section, (values, fault)) in _rejected)
             {
-                _rejected.TryRemove(section, out _);
+                // The next comparison starts from this map, so it costs only the next change.
+                _rejected[section] = (next, fault);
+                _ = next.ChangesSince(values, section).Count > 0 && _rejected.TryRemove(section, out _);
             }
         }
 
@@ -198,7 +202,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     }
 
     private ReaderFault? Check(SectionCheck check, SettingsMap next) => Candidate.Check(next, check, () => Blame(
-        next.Within(check.Section).ChangesSince(_map.Within(check.Section)), map => Candidate.Check(map, check, () => "") is null));
+        next.ChangesSince(_map, check.Section), map => Candidate.Check(map, check, () => "") is null));
 
     /// <summary>Names the changes that are invalid by themselves.</summary>
     private string Blame(List<SettingChange> changes, Func<SettingsMap, bool> isValid) => changes.Count == 0
@@ -210,7 +214,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         _rejected.Select(pair => pair.Value.Fault).Concat(_invalid ?? []).Concat(_map.Conflicts)
             .Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
 
-    public bool Has(string section) => _rejected.ContainsKey(section) || _map.Within(section).Count > 0;
+    public bool Has(string section) => _rejected.ContainsKey(section) || _map.Has(section);
 
     /// <summary>Reports the application as unhealthy until a value of the section changes.</summary>
     public void Reject(string section, string reason)
@@ -227,7 +231,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
                 _rejected.TryRemove(_rejected.Keys.First(), out _);
             }
 
-            _rejected[section] = (_map.Within(section), new($"setting {section}", $"The application rejects '{section}': {reason}"));
+            _rejected[section] = (_map, new($"setting {section}", $"The application rejects '{section}': {reason}"));
         }
 
         Follower.Reporter.Wake();
@@ -294,6 +298,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     /// <summary>In this process only, and until the next change.</summary>
     public override void Set(string key, string? value)
     {
+        Earlier.OnChanged();
         lock (_setting)
         {
             _map = _map.With(key, value);

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Cli.Import;
 using Quicksilver.Core;
@@ -16,11 +15,10 @@ internal sealed class Imported
         using var file = new MemoryStream(Encoding.UTF8.GetBytes(text));
         _records = [.. RecordReader.ReadAsync(file, format, new(into, fileName, prefix), default).ToBlockingEnumerable()
             .Select(read => RecordReader.Below(Encoding.UTF8.GetBytes(into), read))];
-        var rows = new RowSet();
-        rows.Apply(JsonSerializer.SerializeToElement(
-            from read in _records where read.Record is not null
-            select new { put = read.Record!.Key.ToString(), value = Encoding.UTF8.GetString(read.Record.Value), revision = 1 }));
-        Array.ForEach(rows.ToArray(), row => Keys[row.Key] = row.Text!);
+        foreach (var read in _records.Where(read => read.Record is not null))
+        {
+            Keys[read.Record!.Key.ToString()] = TextFile.TextOf(read.Record.Value)!;
+        }
     }
 
     public SortedDictionary<string, string> Keys { get; } = new(ByteOrder.Instance);
@@ -37,9 +35,8 @@ internal sealed class Imported
         var options = new QuicksilverConfigurationOptions { ConnectionString = "http://127.0.0.1:1" };
         Array.ForEach(prefixes, options.Prefixes.Add);
         var plan = SourcePlan.Of("imported", options, new ConfigurationBuilder());
-        var faults = new List<ReaderFault>();
-        var map = SettingsMap.Of(plan, [.. keys.Select(key => new Row(key.Key, key.Value, 1))], 0, [], faults);
-        Assert.Empty(faults);
+        var map = SettingsMap.Of(plan).With(plan, [.. keys.Select(key => ((Row?)null, (Row?)new Row(key.Key, key.Value, 1)))]);
+        Assert.Empty(map.Faults);
         return new ConfigurationRoot([new Provider(map)]);
     }
 
