@@ -3,6 +3,7 @@
 # With --requests first: the requests per second of a web application with a staged keyspace, compared with a plain one. Needs wrk.
 # With --segments first: the time of a flag's evaluation with 20 segments, compared with groups.
 # With --reads first: the time to read a setting and to evaluate a flag in a ring, with and without a change that is not in use.
+# With --calls: the time of each call of settings and flags, at a usual size and at ten times that.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1

@@ -18,10 +18,10 @@ if (args is ["--serve", var node, var served])
 }
 
 var ofRequests = args is ["--requests", ..];
-var hasMode = args is ["--requests" or "--segments" or "--reads", ..];
+var hasMode = args is ["--requests" or "--segments" or "--reads" or "--calls", ..];
 if (!int.TryParse(args.Skip(hasMode ? 1 : 0).FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)
 {
-    Console.WriteLine("usage: bench/settings.sh [--requests|--segments|--reads] [SECONDS]");
+    Console.WriteLine("usage: bench/settings.sh [--requests|--segments|--reads|--calls] [SECONDS]");
     return;
 }
 
@@ -39,6 +39,12 @@ try
     if (ofRequests)
     {
         await Quicksilver.Settings.Requests.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", pairs: Math.Max(1, seconds / 4));
+        return;
+    }
+
+    if (args is ["--calls", ..])
+    {
+        await new Quicksilver.Settings.Calls(http).MeasureAsync();
         return;
     }
 
