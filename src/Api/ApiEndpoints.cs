@@ -30,6 +30,7 @@ internal static class ApiEndpoints
         services.AddSingleton(node);
         services.AddSingleton<NodeAnswers>();
         services.AddSingleton<FrameApi>();
+        services.AddSingleton<PlainApi>();
         services.AddHttpApi<IApiNode>();
         services.AddGrpc(options =>
         {
@@ -99,6 +100,10 @@ internal static class ApiEndpoints
         else if (!isForMonitoring && BrowserGuard.ProblemOf(request, node) is { } problem)
         {
             await http.RefuseAsync(context, problem).ConfigureAwait(false);
+        }
+        else if (raw.StartsWith(PlainCalls.Path, StringComparison.Ordinal))
+        {
+            await context.RequestServices.GetRequiredService<PlainApi>().HandleAsync(context, raw[PlainCalls.Path.Length..]).ConfigureAwait(false);
         }
         else if (isOfApi)
         {

@@ -4,8 +4,8 @@ using Quicksilver.Core;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>
-/// Lets a test wait until its settings, flags and tables have what was written. Each call loads all settings and flags of the
-/// application again, so it is not meant for the path of a request. Do not block on it in a change callback.
+/// Lets a test wait until its settings, flags and tables have what was written. Each call asks the node for each of them,
+/// so it is not meant for the path of a request. Do not block on it in a change callback.
 /// </summary>
 public static class QuicksilverServiceProviderExtensions
 {
@@ -38,6 +38,6 @@ public static class QuicksilverServiceProviderExtensions
         }
 
         return Task.WhenAll(followers.Select(follower => follower.CatchUpAsync(revision, s_timeout, cancellation))
-            .Concat(tables.Select(table => table.CatchUpAsync(revision, s_timeout, cancellation))));
+            .Concat(tables.Select(table => table.WaitAsync(revision, s_timeout, cancellation))));
     }
 }

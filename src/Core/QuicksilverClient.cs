@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Core;
@@ -11,9 +10,7 @@ namespace Quicksilver.Client;
 public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, IDisposable
 {
     private readonly ILink _link;
-    private readonly IWriteLink? _writes;
-    private readonly PeerTransport? _transport;
-    private readonly Lazy<QuicksilverClient>? _forTables;
+    private readonly Lazy<ReaderConnection>? _readers;
 
     // Starts small, because a node makes a client for each HTTP request.
     private readonly ConcurrentDictionary<KeyspaceName, KeyspaceClient> _keyspaces = new(concurrencyLevel: 1, capacity: 1);
@@ -24,7 +21,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     /// package Quicksilver.Orleans.Client.
     /// </summary>
     public QuicksilverClient(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
-        : this(time, ClientAddresses.Resolve(options), loggers)
+        : this(loggers, time, Connect(ClientAddresses.Resolve(options), time, loggers))
     {
     }
 
@@ -34,54 +31,23 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     {
     }
 
-    private QuicksilverClient(TimeProvider time, QuicksilverClientOptions resolved, ILoggerFactory loggers)
-        : this(NewSession(resolved, time, loggers), resolved, time, loggers)
+    private QuicksilverClient(ILoggerFactory loggers, TimeProvider time, (QuicksilverClientOptions Options, ClientLinks Links) connected)
+        : this(connected.Links.Reads, connected.Options, time, connected.Links.Writes, connected.Links.Session)
     {
-    }
-
-    private QuicksilverClient(Session session, QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
-        : this(session, options, options.ToLinkOptions(ClientCertificate.Load(options.Certificate, time, loggers, options.CertificateKey, options.Authorities)), time, loggers)
-    {
-    }
-
-    private QuicksilverClient(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(StartLink(session, options, links, time, loggers), session, options, links, time, loggers)
-    {
-    }
-
-    private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(link, options, time, NewWriteLink(link, session, options, links, time, loggers), session)
-    {
-        (_transport, Host) = (links.Transport, options.Host);
+        var options = connected.Options;
+        OwnedLinks = connected.Links;
         Reports = options.ReportState ? new(this, options, loggers.CreateLogger<QuicksilverClient>()) : null;
-        session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
-        session.Tokens = _transport is null ? null : new(_transport);
-        if (options.StaysWhenPaused)
-        {
-            // Another cluster at a later address may be a mistake, which would show only during an outage.
-            var first = GatewayAddress.Parse(links.Gateways[0]).ToString();
-            session.MayChangeCluster = () => link.Current?.Gateway == first;
-            return;
-        }
-
         ServeApplication(options, loggers);
-        if (!options.HasNoCluster)
-        {
-            var staying = options.With(links.Gateways);
-            (staying.StaysWhenPaused, staying.FollowLeader, staying.Host) = (true, false, Reports?.Host ?? Host);
-            _forTables = new(() => links.Gateways.Count > 1
-                ? new(time, staying, loggers)
-                : new(link, new(time) { Parent = session }, staying, links, time, loggers) { BorrowsLink = true });
-        }
+        _readers = options.HasNoCluster ? null : new(() => ReaderConnection.OfClient(this, _link, options));
     }
 
-    /// <summary>Makes a client over links, which it owns from now on.</summary>
+    /// <summary>Makes a client over links, which it owns unless <see cref="OwnedLinks"/> is set.</summary>
     /// <param name="writes">The way of writes; null where they go as reads do.</param>
     /// <param name="session">The session that the client shares with its links. If null, the client creates one.</param>
     internal QuicksilverClient(ILink link, QuicksilverClientOptions options, TimeProvider time, IWriteLink? writes = null, Session? session = null)
     {
         _link = link;
-        _writes = writes;
+        OwnedLinks = writes is null ? link : new ClientLinks(link, session ?? new(time), writes);
         MergesReads = options.MergeReads;
         MaxReadBytes = options.MaxReadBytes;
         (PartsUp, PartsDown) = (options.PartsUp, options.PartsDown);
@@ -141,7 +107,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     internal ClientReports? Reports { get; set; }
 
     /// <summary>Shared by the clients of one application; null for a client on its own.</summary>
-    internal ReportingHost? Host { get; private set; }
+    internal ReportingHost? Host { get; set; }
 
     internal ILoggerFactory Loggers { get; private set; } = NullLoggerFactory.Instance;
 
@@ -150,22 +116,18 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     /// <summary>True if answers come from another process, so that nothing else has their buffers.</summary>
     internal bool IsRemote => _link is LinkPair or GatewayLink;
 
-    /// <summary>
-    /// The client whose watches feed tables. This client leaves a paused node for its other gateways, which may be in another region.
-    /// A table must stay, so with several gateways the tables have links of their own. They always have their own session, which
-    /// continues in a cluster that was built anew.
-    /// </summary>
-    internal QuicksilverClient ForTables
+    /// <summary>The connection through which the tables of this client follow their keys.</summary>
+    internal ReaderConnection Readers
     {
         get
         {
             ObjectDisposedException.ThrowIf(Requests.IsClosed, this);
-            return _forTables?.Value ?? this;
+            return _readers?.Value ?? new(this, _link);
         }
     }
 
-    /// <summary>True if another client owns the link and the certificate.</summary>
-    private bool BorrowsLink { get; init; }
+    /// <summary>Is disposed with the client. Null if the links belong to another client.</summary>
+    internal IAsyncDisposable? OwnedLinks { get; init; }
 
     /// <summary>Adds what the clients inside a node do not have.</summary>
     internal void ServeApplication(QuicksilverClientOptions options, ILoggerFactory loggers)
@@ -224,9 +186,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
         }
 
         Requests.Instruments?.Dispose();
-        if (_forTables is { IsValueCreated: true })
+        if (_readers is { IsValueCreated: true })
         {
-            await _forTables.Value.DisposeAsync().ConfigureAwait(false);
+            await _readers.Value.DisposeAsync().ConfigureAwait(false);
         }
 
         if (Reports is not null)
@@ -234,71 +196,15 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
             await Reports.StopAsync().ConfigureAwait(false);
         }
 
-        if (_writes is not null)
+        if (OwnedLinks is not null)
         {
-            await _writes.DisposeAsync().ConfigureAwait(false);
-        }
-
-        if (!BorrowsLink)
-        {
-            await _link.DisposeAsync().ConfigureAwait(false);
-            _transport?.Dispose();
+            await OwnedLinks.DisposeAsync().ConfigureAwait(false);
         }
     }
 
     /// <summary>As <see cref="DisposeAsync"/>, and blocks until the connections are closed.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    private static Session NewSession(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
-    {
-        ArgumentNullException.ThrowIfNull(time);
-        ArgumentNullException.ThrowIfNull(loggers);
-        if (!options.IsOverHttp && !options.HasNoCluster && OrleansTransport.Current is null)
-        {
-            var change = options.Certificate is null ? "Set UseHttp = true" : "Replace Certificate by Credentials (qs access add)";
-            throw OrleansTransport.Unsupported(
-                $"{change} in the options of the Quicksilver client, and name HTTP ports of nodes as Gateways, such as 127.0.0.1:8080.");
-        }
-
-        return new(time);
-    }
-
-    private static IWriteLink? NewWriteLink(
-        ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time,
-        ILoggerFactory loggers) =>
-        options is { FollowLeader: true, IsOverHttp: false, HasNoCluster: false }
-            ? OrleansTransport.Required.CreateWriteLink(link, links, () => session.History, time, loggers)
-            : null;
-
-    private static ILink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-    {
-        if (options.HasNoCluster)
-        {
-            return new NoLink();
-        }
-
-        links = GatewayLink.Checked(links, time, loggers);
-        IGatewayDialer dialer = options.IsOverHttp
-            ? new ApiDialer(links, ClientTokens.Open(options, time, loggers) ?? FixedToken.None, time, loggers)
-            : OrleansTransport.Required.CreateDialer(links, time, loggers);
-
-        // Of a single gateway nothing is asked: there is nothing to choose.
-        var link = links.Gateways.Count > 1
-            ? GatewayLink.ToReadyNode(
-                links, options.ReturnAfter, () => session.Cluster, new(RandomNumberGenerator.GetInt32(int.MaxValue)), dialer, time, loggers, session.HasLeft,
-                options.StaysWhenPaused)
-            : new GatewayLink(links, new(() => links.Gateways, time), dialer, time, loggers);
-        link.Start();
-        if (!options.SecondNode)
-        {
-            return link;
-        }
-
-        var (clock, logger) = (StartClock.Unpaused(time), loggers.CreateLogger<LinkPair>());
-        var spare = new SpareLink(link, links.Gateways, dialer, session, clock, logger);
-        return new LinkPair(link, spare, () => options.PartsUp.IsInUse || options.PartsDown.IsInUse, clock, logger)
-        {
-            OtherRegion = options.StaysWhenPaused ? new(link, links.Gateways, dialer, session, clock, logger) { InPlaceOf = spare } : null,
-        };
-    }
+    private static (QuicksilverClientOptions, ClientLinks) Connect(QuicksilverClientOptions resolved, TimeProvider time, ILoggerFactory loggers) =>
+        (resolved, ClientLinks.ForClient(resolved, time, loggers));
 }

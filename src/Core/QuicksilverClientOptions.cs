@@ -113,9 +113,6 @@ public sealed class QuicksilverClientOptions
     /// <summary>True for the connection string <c>none</c>.</summary>
     internal bool HasNoCluster { get; set; }
 
-    /// <summary>True for the client behind tables, which does not leave a node because it is paused.</summary>
-    internal bool StaysWhenPaused { get; set; }
-
     /// <summary>The key of a keyed client.</summary>
     internal string? Name { get; set; }
 
@@ -262,6 +259,6 @@ public sealed class QuicksilverClientOptions
     {
         Gateways = Gateways.Count > 0 ? [.. Gateways] : [UseHttp ? DefaultHttpGateway : DefaultGateway],
         ResponseTimeout = ResponseTimeout, Transport = transport,
-        UseFrames = UseFrames, RequiresFrames = RequiresFrames,
+        UseFrames = UseFrames, RequiresFrames = RequiresFrames, HasUrls = Scheme is not null,
     };
 }

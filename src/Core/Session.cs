@@ -32,7 +32,7 @@ internal sealed class Session(TimeProvider time)
     public bool AllowsStale { get; set; }
 
     /// <summary>
-    /// Only the session of tables has it. If it returns true, the session continues in the cluster of a node that has refused it.
+    /// Only the session of readers has it. If it returns true, the session continues in the cluster of a node that has refused it.
     /// </summary>
     public Func<bool>? MayChangeCluster { get; set; }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quicksilver.Configuration;
+using Quicksilver.Core;
 
 namespace Quicksilver.FeatureManagement;
 

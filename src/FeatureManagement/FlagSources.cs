@@ -6,7 +6,7 @@ using Quicksilver.Configuration;
 namespace Quicksilver.FeatureManagement;
 
 /// <summary>The flags of one call of <c>AddQuicksilverFeatureManagement</c>.</summary>
-internal sealed record FlagSource(SourcePlan Plan, FlagSet Flags, KeyspaceFollower Follower);
+internal sealed record FlagSource(SourcePlan Plan, FlagSet Flags, KeyspaceSource Follower);
 
 /// <summary>All keyspaces with flags of an application. One that was added later wins.</summary>
 internal sealed class FlagSources : IFlagSegments, IDisposable

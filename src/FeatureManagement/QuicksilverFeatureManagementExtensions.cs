@@ -43,7 +43,7 @@ public static class QuicksilverFeatureManagementExtensions
         services.AddLogging().TryAddSingleton(configuration);
         var features = FlagServices.AddFeatureManagement(services);
         var flags = new FlagSet(plan);
-        var follower = new KeyspaceFollower(plan, flags.Apply);
+        var follower = new KeyspaceSource(plan, flags.Apply);
         follower.Start();
         HostedSource.Add(services, plan, () => follower);
         FlagServices.Add(services, new(plan, flags, follower));

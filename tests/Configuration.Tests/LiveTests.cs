@@ -188,7 +188,7 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
         await node.PutAsync("silent", ("k", "new"));
         await app.UntilAsync(() =>
         {
-            time.Advance(app.Log.Contains("No answer") ? TimeSpan.FromMilliseconds(2) : KeyspaceFollower.SilenceLimit);
+            time.Advance(app.Log.Contains("No answer") ? TimeSpan.FromMilliseconds(2) : KeyspaceSource.SilenceLimit);
             return app.Settings["k"] == "new";
         });
     }

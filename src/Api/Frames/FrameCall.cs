@@ -8,11 +8,8 @@ namespace Quicksilver.Api;
 /// <summary>
 /// One call that came as a frame, as its method sees it. It counts against the limits of its principal until it is disposed.
 /// </summary>
-internal sealed class FrameCall : ServerCallContext, IPartSender, IThreadPoolWorkItem, IDisposable
+internal sealed class FrameCall : CarriedCall, IPartSender, IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>Where <see cref="ServerCallContextExtensions.GetHttpContext"/> looks in a context that ASP.NET Core did not make.</summary>
-    private const string HttpContextKey = "__HttpContext";
-
     private readonly FrameSession _session;
     private readonly Ending _ending = new();
 
@@ -22,14 +19,13 @@ internal sealed class FrameCall : ServerCallContext, IPartSender, IThreadPoolWor
     private int _partsBytes;
 
     public FrameCall(FrameSession session, ulong id, IFrameMethod method, object request, Metadata headers, FrameSender sender)
+        : base(method, headers)
     {
-        (_session, Id, Target, Request, RequestHeadersCore) = (session, id, method, request, headers);
-        UserState[HttpContextKey] = sender.NewRequest(_ending);
+        (_session, Id, Request) = (session, id, request);
+        SetRequest(sender.NewRequest(_ending));
     }
 
     public ulong Id { get; }
-
-    public IFrameMethod Target { get; }
 
     public object Request { get; }
 
@@ -55,31 +51,7 @@ internal sealed class FrameCall : ServerCallContext, IPartSender, IThreadPoolWor
         _session.Forget(Id);
     }
 
-    protected override string MethodCore => Target.FullName;
-
-    protected override string HostCore => "";
-
-    protected override string PeerCore => "";
-
-    protected override DateTime DeadlineCore => DateTime.MaxValue;
-
-    protected override Metadata RequestHeadersCore { get; }
-
     protected override CancellationToken CancellationTokenCore => _cancelled.Token;
-
-    protected override Metadata ResponseTrailersCore => throw new NotSupportedException("Only errors have trailers in a frame.");
-
-    protected override Status StatusCore { get; set; }
-
-    protected override WriteOptions? WriteOptionsCore { get; set; }
-
-    protected override AuthContext AuthContextCore => throw new NotSupportedException("The request of the call says who sent it.");
-
-    protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
-        throw new NotSupportedException("A frame has no headers.");
-
-    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-        throw new NotSupportedException();
 
     /// <summary>Keeps what the node registers for the end of a request.</summary>
     private sealed class Ending : HttpResponseFeature

@@ -23,7 +23,6 @@ internal sealed partial class FrameSession : IDisposable
     public const int MaxUnsentPartBytes = 256 * 1024;
 
     private const int SmallResponseBytes = 4 * 1024;
-    private const int MaxDetailLength = 2_000;
 
     public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(10);
 
@@ -246,7 +245,7 @@ internal sealed partial class FrameSession : IDisposable
 
         if (call is null)
         {
-            _writer.Add(ErrorOf(head.Id, new(refusal)), held: new Refused(this, head.Id));
+            _writer.Add(FrameFormat.ErrorOf(head.Id, new(refusal)), held: new Refused(this, head.Id));
             _writer.Flush();
         }
 
@@ -272,7 +271,7 @@ internal sealed partial class FrameSession : IDisposable
         }
         catch (Exception e)
         {
-            _writer.Add(ErrorOf(call.Id, ToError(call, e)), held: call);
+            _writer.Add(FrameFormat.ErrorOf(call.Id, ToError(call, e)), held: call);
         }
 
         _writer.Flush();
@@ -306,17 +305,6 @@ internal sealed partial class FrameSession : IDisposable
 
         LogFailed(_services.Logger, call.Method, e);
         return new(new(StatusCode.Unknown, "The node failed to answer. Its log has the reason."));
-    }
-
-    private static FrameHead ErrorOf(ulong id, RpcException error)
-    {
-        var detail = error.Status.Detail;
-        var head = new FrameHead
-        {
-            Kind = FrameKind.Error, Id = id, Status = (int)error.StatusCode, Detail = detail[..Math.Min(detail.Length, MaxDetailLength)],
-        };
-        head.AddFields(error.Trailers);
-        return head;
     }
 
     private bool HasCalls()

@@ -19,7 +19,7 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
         }
         catch (Exception e) when (ApiError.Of(e) is { } error)
         {
-            throw ToException(context, error);
+            throw ToException(node, context.GetHttpContext(), error);
         }
     }
 
@@ -32,7 +32,7 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
         }
         catch (Exception e) when (ApiError.Of(e) is { } error)
         {
-            throw ToException(context, error);
+            throw ToException(node, context.GetHttpContext(), error);
         }
     }
 
@@ -45,7 +45,7 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
         }
         catch (Exception e) when (ApiError.Of(e) is { } error)
         {
-            throw ToException(context, error);
+            throw ToException(node, context.GetHttpContext(), error);
         }
     }
 
@@ -86,11 +86,12 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
         }
     }
 
-    private RpcException ToException(ServerCallContext context, ApiError error)
+    /// <summary>Also tells the node of a refusal.</summary>
+    public static RpcException ToException(IApiNode node, HttpContext context, ApiError error)
     {
         if (error.Refusal is { } refusal)
         {
-            node.OnRefused(context.GetHttpContext(), refusal);
+            node.OnRefused(context, refusal);
         }
 
         var trailers = new Metadata { { "quicksilver-error", error.Code } };

@@ -115,6 +115,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 request.Limit, request.Cursor.ToPayload())
             {
                 Flags = (ScanFlags)(byte)request.Flags, AcceptsMixedPages = request.AcceptsMixedPages,
+                AcceptsSharedPages = request.AcceptsSharedPages,
             },
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
@@ -124,6 +125,8 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             Context = answer.Context.ToWire(),
             Block = answer.Rows.ToBytes(),
             Cursor = answer.Cursor.ToBytes(),
+            RawLength = answer.RawLength,
+            ReadAt = answer.ReadAt.Value,
             Problem = answer.Problem ?? "",
         };
     }

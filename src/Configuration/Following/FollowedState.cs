@@ -1,172 +1,75 @@
+using Quicksilver.Core;
+using Quicksilver.Model;
+
 namespace Quicksilver.Configuration;
 
-/// <summary>Where a stream resumes.</summary>
-/// <param name="Epoch">Changes with each load and each move to another ring. The lines of a second stream count only in its epoch.</param>
-internal readonly record struct FollowedPosition(string Cursor, long Revision, int Epoch);
-
-/// <summary>
-/// The keys at one revision. Two streams add to it, and it hands whole revisions to its consumer, one call at a time. Safe for
-/// concurrent use.
-/// </summary>
-internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied> consumer, FollowerReports reports, CancellationToken stop)
-    : IDisposable
+/// <summary>Hands the states of a source to its consumer, one call at a time, and caches what that uses. Safe for concurrent use.</summary>
+internal sealed class FollowedState(Func<KeyspaceState, Applied> consumer, FollowerReports reports, CacheFile? cache) : IDisposable
 {
-    /// <summary>Revisions that have already arrived are handed over together, up to this number.</summary>
-    public const int MaxBatchedRevisions = 1_000;
-
-    private readonly StateCache? _cache = plan.CacheFile is null ? null : new(plan);
     private readonly object _gate = new();
 
-    // Under _gate. Invariant: _rows are exactly those at _position, also if the consumer rejected them.
-    private RowSet _rows = new();
-    private FollowedPosition _position;
+    // Under _gate. The newest state, also if the consumer has rejected it.
     private KeyspaceState? _handed;
-    private int _unpublished;
+    private WatchCursor _cursor;
     private bool _isRejected;
 
     // Written under _gate.
     private volatile string? _problem;
     private long _served = -1;
-    private long _firstRevision;
     private int _consumerThread;
-
-    /// <summary>Of the newest revision that either stream has applied.</summary>
-    public FollowedPosition Position
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _position;
-            }
-        }
-    }
 
     /// <summary>The revision that the consumer uses; -1 for none.</summary>
     public long Served => Volatile.Read(ref _served);
 
-    /// <summary>The last revision that the first stream has delivered.</summary>
-    public long FirstRevision => Volatile.Read(ref _firstRevision);
-
     /// <inheritdoc cref="Applied.Problem"/>
     public string? Problem => _problem;
 
-    public bool IsBatchFull => Volatile.Read(ref _unpublished) >= MaxBatchedRevisions;
-
     public bool IsCalledByConsumer => Volatile.Read(ref _consumerThread) == Environment.CurrentManagedThreadId;
 
-    /// <summary>Before the streams start. The cached state stays in use if the first one from a node is rejected.</summary>
-    public void ReadCache()
+    /// <summary>Returns the cursor of the file, or null. Its state stays in use if the first one from a node is rejected.</summary>
+    public WatchCursor? ReadCache()
     {
-        if (_cache?.Read() is { } cached)
+        if (cache?.Read(CachedState.Read) is not { } cached)
         {
-            cached.Rows.ToList().ForEach(_rows.Put);
-            _position = new(cached.Cursor, cached.Revision, 0);
-            Hand(cached);
+            return null;
+        }
+
+        var rows = new RowSet();
+        foreach (var row in cached.Rows)
+        {
+            rows.Put(row);
+        }
+
+        lock (_gate)
+        {
+            Hand(new(cached.Cursor.ToString(), cached.Cursor.Position.Revision.Value, rows.Snapshot()));
+            return _cursor = cached.Cursor;
         }
     }
 
-    /// <summary>The first stream starts. Returns where it resumes, unless it loads.</summary>
-    public FollowedPosition BeginFirst(bool isLoad)
+    public void Publish(WatchCursor cursor, KeyspaceState state)
     {
         lock (_gate)
         {
-            Volatile.Write(ref _firstRevision, _position.Revision);
-            return _position = _position with { Epoch = _position.Epoch + (isLoad ? 1 : 0) };
+            _cursor = cursor;
+            HandAndCache(state);
         }
     }
 
-    public void Load(RowSet rows, string cursor, long revision)
+    /// <summary>The newest state is also the one of a later cursor.</summary>
+    public void Advance(WatchCursor cursor)
     {
         lock (_gate)
         {
-            (_rows, _position) = (rows, new(cursor, revision, _position.Epoch + 1));
-            _unpublished++;
-            Volatile.Write(ref _firstRevision, revision);
-        }
-    }
-
-    /// <summary>False if the stream must start again from the current cursor.</summary>
-    public bool ApplyFromFirst(WatchLine line)
-    {
-        lock (_gate)
-        {
-            if (line.IsMove)
+            (_cursor, _handed) = (cursor, _handed! with { Cursor = cursor.ToString(), Revision = cursor.Position.Revision.Value });
+            if (!_isRejected)
             {
-                // A move is the difference to the state that this stream has delivered.
-                _position = _position with { Epoch = _position.Epoch + 1 };
-                if (_firstRevision < _position.Revision)
-                {
-                    return false;
-                }
+                Volatile.Write(ref _served, _handed.Revision);
             }
 
-            Volatile.Write(ref _firstRevision, line.Revision);
-            if (line.IsMove || line.Revision > _position.Revision || (line.Revision == _position.Revision && !line.HasChanges))
-            {
-                Apply(line);
-            }
-
-            return true;
+            reports.OnProgress(_handed.Cursor, _handed.Revision);
         }
     }
-
-    /// <summary>True if the line was new, and is applied.</summary>
-    /// <param name="epoch">Of the position at which its stream began.</param>
-    public bool ApplyFromSecond(WatchLine line, int epoch)
-    {
-        lock (_gate)
-        {
-            var isNew = epoch == _position.Epoch && line.Revision > _position.Revision;
-            if (isNew)
-            {
-                Apply(line);
-            }
-
-            return isNew;
-        }
-    }
-
-    private void Apply(WatchLine line)
-    {
-        line.ApplyTo(_rows);
-        _position = _position with { Cursor = line.Cursor, Revision = line.Revision };
-        _unpublished += line.HasChanges ? 1 : 0;
-        if (_unpublished > 0)
-        {
-            return;
-        }
-
-        if (!_isRejected)
-        {
-            Volatile.Write(ref _served, line.Revision);
-        }
-
-        _handed = _handed is null ? null : _handed with { Cursor = line.Cursor, Revision = line.Revision };
-        reports.OnProgress(line.Cursor, line.Revision);
-    }
-
-    /// <summary>Hands the applied revisions to the consumer. Returns the revision that it has been given.</summary>
-    public long Publish()
-    {
-        lock (_gate)
-        {
-            if (_unpublished > 0 && !stop.IsCancellationRequested)
-            {
-                _unpublished = 0;
-                HandAndCache(new(_position.Cursor, _position.Revision, _rows.Snapshot()));
-            }
-
-            return _position.Revision;
-        }
-    }
-
-    /// <summary>Changes the consumer between two states, and then hands it the newest one again.</summary>
-    public void ApplyAgain(Action change) => ApplyAgainIf(() =>
-    {
-        change();
-        return true;
-    });
 
     /// <summary>Asks the consumer between two states, and hands it the newest one again if it says so.</summary>
     public void ApplyAgainIf(Func<bool> isWanted)
@@ -182,9 +85,9 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
 
     private void HandAndCache(KeyspaceState state)
     {
-        if (Hand(state) is { InUse: { } inUse, IsCached: true })
+        if (Hand(state) is { InUse: { } inUse, IsCached: true } && new CachedState(_cursor, inUse) is var cached)
         {
-            _cache?.Offer(new(state.Cursor, state.Revision, inUse));
+            cache?.Offer(() => cached.Write);
         }
     }
 
@@ -212,5 +115,5 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
     }
 
     /// <summary>Writes the cache.</summary>
-    public void Dispose() => _cache?.Dispose();
+    public void Dispose() => cache?.Dispose();
 }

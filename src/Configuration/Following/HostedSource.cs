@@ -7,7 +7,7 @@ using Quicksilver.Core;
 namespace Quicksilver.Configuration;
 
 /// <summary>A source in a host: it gets the host's logging, has a health check, and stops when the host is disposed.</summary>
-internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration)
+internal sealed class HostedSource(Func<KeyspaceSource> follower, SourcePlan plan, IConfiguration configuration)
     : IHostedService, IDisposable
 {
     /// <summary>To be called before the follower starts.</summary>
@@ -15,16 +15,11 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     {
         plan.Host.Readers = HostBinding.ReadersOf(registered);
         plan.Host.IsExpected |= registered.Any(service => service.ServiceType == typeof(IHostApplicationLifetime));
-
-        // Two sources of one application would overwrite each other's file.
-        if (plan.CacheFile is { } file && PlansOf(registered).Any(other => other.CacheFile == file))
-        {
-            throw new InvalidOperationException($"CacheFile '{file}' is already used by other settings or flags of this application. Give each a file of its own.");
-        }
+        plan.Host.Readers.ClaimCacheFile(plan.CacheFile);
     }
 
     /// <param name="follower">The current one: configuration builds its providers again when its sources change.</param>
-    public static void Add(IServiceCollection registered, SourcePlan plan, Func<KeyspaceFollower> follower)
+    public static void Add(IServiceCollection registered, SourcePlan plan, Func<KeyspaceSource> follower)
     {
         var number = PlansOf(registered).Count(other => other.Keyspace == plan.Keyspace) + 1;
         var name = number == 1 ? $"quicksilver:{plan.Keyspace}" : $"quicksilver:{plan.Keyspace}:{number}";
@@ -43,7 +38,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     }
 
     /// <summary>All of an application, also those that were added to its configuration without the host.</summary>
-    public static IEnumerable<KeyspaceFollower> FollowersOf(IServiceProvider services)
+    public static IEnumerable<KeyspaceSource> FollowersOf(IServiceProvider services)
     {
         var providers = (services.GetService<IConfiguration>() as IConfigurationRoot)?.Providers ?? [];
         return services.GetServices<Registration>().Select(source => source.Follower())
@@ -70,5 +65,5 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         .Where(service => service.ServiceType == typeof(Registration))
         .Select(service => ((Registration)service.ImplementationInstance!).Plan);
 
-    private sealed record Registration(SourcePlan Plan, Func<KeyspaceFollower> Follower);
+    private sealed record Registration(SourcePlan Plan, Func<KeyspaceSource> Follower);
 }

@@ -17,12 +17,6 @@ internal static partial class Log
     [LoggerMessage(4, LogLevel.Warning, "Starting without the optional keyspace '{Keyspace}'. {Cause} The keys are applied when a node answers")]
     public static partial void StartedEmpty(this ILogger logger, string keyspace, string? cause);
 
-    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause} It is replaced after the next load; give each selection of keys its own file")]
-    public static partial void CacheNotRead(this ILogger logger, string file, string cause);
-
-    [LoggerMessage(6, LogLevel.Warning, "Cannot write the cache file {File}: {Cause} Let the application write in its directory")]
-    public static partial void CacheNotWritten(this ILogger logger, string file, string cause);
-
     [LoggerMessage(7, LogLevel.Error, "Revision {Revision} of keyspace '{Keyspace}' is not applied; the last valid settings stay in use. {Cause} Correct that key; no other change is applied until then")]
     public static partial void Rejected(this ILogger logger, long revision, string keyspace, string cause);
 
@@ -45,7 +39,7 @@ internal static partial class Log
     public static partial void NotConnected(this ILogger logger, string keyspace);
 
     [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}. {Cause}")]
-    public static partial void CannotReport(this ILogger logger, string keyspace, Uri node, string cause);
+    public static partial void CannotReport(this ILogger logger, string keyspace, string node, string cause);
 
     [LoggerMessage(15, LogLevel.Warning, "Cannot find the ring '{Ring}'; reading keyspace '{Keyspace}' until it exists again. If staging has ended, give this instance the name of the keyspace")]
     public static partial void RingIsGone(this ILogger logger, string ring, string keyspace);

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Core;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -14,8 +15,8 @@ internal sealed record SourcePlan(
     /// <summary>Null if the options have the connection string.</summary>
     public ConfiguredConnection? Configured { get; init; }
 
-    /// <summary>Null unless the application has the token of an outside issuer.</summary>
-    public RenewedToken? Token { get; private init; }
+    /// <inheritdoc cref="QuicksilverSourceOptions.TokenCallback"/>
+    public Func<CancellationToken, ValueTask<string>>? TokenCallback { get; private init; }
 
     /// <summary>The settings or flags that this instance has its own values for, by their names.</summary>
     public IReadOnlyDictionary<string, string> Overrides { get; private init; } = new Dictionary<string, string>();
@@ -29,8 +30,6 @@ internal sealed record SourcePlan(
     public string? InstanceName { get; private init; }
 
     public TimeSpan ReportPeriod { get; private init; }
-
-    public FollowedName Name { get; } = new(Keyspace);
 
     public ReportingHost Host { get; } = new();
 
@@ -50,6 +49,11 @@ internal sealed record SourcePlan(
     private static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, Func<ConfiguredConnection> find, IConfigurationRoot? root)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(keyspace);
+        if (!Names.IsValid(keyspace))
+        {
+            throw new ArgumentException($"'{Names.Shown(keyspace)}' is not the name of a keyspace. 'qs keyspace list' shows the names.", nameof(keyspace));
+        }
+
         if (options.StartTimeout < TimeSpan.Zero || options.StartTimeout > TimeSpan.FromDays(1))
         {
             throw new ArgumentException($"StartTimeout is {options.StartTimeout}; it must be between 0 and 1 day.", nameof(options));
@@ -58,6 +62,11 @@ internal sealed record SourcePlan(
         if (options.Prefixes.Any(prefix => prefix is null))
         {
             throw new ArgumentException("One of the prefixes is null.", nameof(options));
+        }
+
+        if (options.Prefixes.Distinct().Count() > Limits.MaxWatchPrefixes && !options.Prefixes.Contains(""))
+        {
+            throw new ArgumentException($"There are more than {Limits.MaxWatchPrefixes} prefixes. Give some of them a source of their own.", nameof(options));
         }
 
         var configured = options.ConnectionString is null ? find() : null;
@@ -69,7 +78,7 @@ internal sealed record SourcePlan(
             options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
             options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger())
         {
-            Token = TokenOf(connection, options),
+            TokenCallback = CallbackOf(connection, options),
             Configured = configured, ReportPeriod = options.ReportPeriod, Overrides = overrides,
             InstanceName = options.InstanceName, HasSecondNode = options.SecondNode, ReportsRequests = options.ReportRequests,
 
@@ -84,17 +93,11 @@ internal sealed record SourcePlan(
         return plan;
     }
 
-    private static RenewedToken? TokenOf(ConnectionSettings connection, QuicksilverSourceOptions options)
-    {
-        if (options.TokenCallback is not { } callback)
-        {
-            return connection.Token is { } file ? RenewedToken.OfFile(file, options.Time) : null;
-        }
-
-        return (connection.Token is null ? connection.ProblemWithToken() : "it has the part Token too. Remove one.") is { } problem
+    private static Func<CancellationToken, ValueTask<string>>? CallbackOf(ConnectionSettings connection, QuicksilverSourceOptions options) =>
+        options.TokenCallback is not null
+        && (connection.Token is null ? connection.ProblemWithToken() : "it has the part Token too. Remove one.") is { } problem
             ? throw new ArgumentException($"TokenCallback does not fit the connection string: {problem}", nameof(options))
-            : new(callback, options.Time);
-    }
+            : options.TokenCallback;
 
     /// <summary>The connection string is read before the configuration is complete. A later one must name the same nodes.</summary>
     /// <param name="final">Null if no source has a connection string.</param>

@@ -55,7 +55,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
     public SourcePlan Plan => _plan;
 
-    public KeyspaceFollower Follower { get; }
+    public KeyspaceSource Follower { get; }
 
     public EarlierSources Earlier { get; }
 

@@ -10,7 +10,7 @@ internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : I
     /// <summary>The one that was built last.</summary>
     public SettingsProvider? Provider { get; private set; }
 
-    public KeyspaceFollower? Follower => Provider?.Follower;
+    public KeyspaceSource? Follower => Provider?.Follower;
 
     public IConfigurationProvider Build(IConfigurationBuilder builder) => Provider = new(Plan = PlanIn(builder), checks, new(builder, this));
 

@@ -78,7 +78,7 @@ internal static class ReadBlocks
         return count == 0 ? throw reader.Malformed("the read asks for no key") : count;
     }
 
-    public static ReadOnlySpan<byte> ReadKey(ref ByteReader reader)
+    public static ReadOnlySpan<byte> ReadKey(scoped ref ByteReader reader)
     {
         var key = reader.ReadBytes(Limits.MaxKeyBytes, "the key's length");
         return key.IsEmpty ? throw reader.Malformed("a key is empty") : key;
@@ -122,10 +122,11 @@ internal static class ReadBlocks
     }
 
     /// <summary>Reads what a change made of its key, or of all keys with its prefix. The spans live as long as the source.</summary>
-    public static RowState ReadChange(ref ByteReader reader, out RowContent row)
+    /// <param name="isWhole">True for a block in which a large value stands in place of its reference.</param>
+    public static RowState ReadChange(scoped ref ByteReader reader, out RowContent row, bool isWhole = false)
     {
         var state = ReadState(ref reader, RowState.PrefixDeleted);
-        row = state == RowState.Found ? ReadContent(ref reader) : default;
+        row = state == RowState.Found ? ReadContent(ref reader, isWhole) : default;
         return state;
     }
 
@@ -139,19 +140,20 @@ internal static class ReadBlocks
     }
 
     /// <summary>Reads the next row of a scan. The spans live as long as the source.</summary>
-    public static ReadOnlySpan<byte> ReadScanned(ref ByteReader reader, out RowContent row)
+    /// <param name="isWhole">As for <see cref="ReadChange"/>.</param>
+    public static ReadOnlySpan<byte> ReadScanned(scoped ref ByteReader reader, out RowContent row, bool isWhole = false)
     {
         var key = ReadKey(ref reader);
-        row = ReadContent(ref reader);
+        row = ReadContent(ref reader, isWhole);
         return key;
     }
 
-    private static RowContent ReadContent(ref ByteReader reader)
+    private static RowContent ReadContent(scoped ref ByteReader reader, bool isWhole = false)
     {
         var (revision, expiresAt) = (new Revision(reader.ReadVarint()), new LogTime(reader.ReadVarint()));
         var metadata = reader.ReadBytes(Limits.MaxMetadataBytes, "the metadata's length");
         var length = reader.ReadVarint();
-        if (length <= Limits.MaxValueBytes)
+        if (length <= (isWhole ? Limits.MaxLargeValueBytes : Limits.MaxValueBytes))
         {
             return new(revision, expiresAt, metadata, reader.Take((int)length));
         }

@@ -172,6 +172,12 @@ internal sealed record ScanRequest(
     /// True if the page may have a bulk transaction that the earlier pages lack, because the caller repairs them from the change log.
     /// </summary>
     [Id(7)] internal bool AcceptsMixedPages { get; init; }
+
+    /// <summary>
+    /// True if the page may be one that the node keeps for all readers: compressed, and a few seconds older than the answer. The
+    /// caller repairs it from the change log.
+    /// </summary>
+    [Id(8)] internal bool AcceptsSharedPages { get; init; }
 }
 
 /// <param name="Rows">Rows with their keys; see <see cref="ReadBlocks"/>.</param>
@@ -182,4 +188,11 @@ internal sealed record ScanAnswer(
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Rows,
     [property: Id(3)] Payload Cursor,
-    [property: Id(4)] string? Problem) : IReadAnswer;
+    [property: Id(4)] string? Problem) : IReadAnswer
+{
+    /// <summary>The length of the rows before their <see cref="PageCompression"/>; 0 if they are not compressed.</summary>
+    [Id(5)] internal int RawLength { get; init; }
+
+    /// <summary>The revision of a shared page that is older than the context; otherwise none.</summary>
+    [Id(6)] internal Revision ReadAt { get; init; }
+}

@@ -10,7 +10,10 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Core;
 
-/// <summary>Finds nodes at their HTTP ports, for a client that does not use Orleans.</summary>
+/// <summary>
+/// Finds nodes at their HTTP ports, for a client that does not use Orleans. It calls a gateway that is <c>host:port</c> by gRPC, and
+/// one that is a URL by <see cref="PlainCalls"/>. If a proxy does not pass on the one, the probe tries the other.
+/// </summary>
 /// <remarks>
 /// Each session and each probe has a connection pool of its own, except for <see cref="ProbedPools"/>. A shared pool would give the next
 /// session the silent connection that the last one was lost with.
@@ -48,7 +51,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private bool IsAnonymous => _credentials == FixedToken.None;
 
-    private bool IsSecured => _credentials.Scheme == Uri.UriSchemeHttps;
+    private bool IsSecured(string gateway) => AddressOf(gateway).Scheme == Uri.UriSchemeHttps && _options.Transport is null;
 
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
     /// <param name="limit">Hears of the server's certificate.</param>
@@ -60,17 +63,19 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             return new NodeHttp { Proxy = ProxyUse.Never }.Open(AddressOf(gateway), transport.ForClient(Probe.JudgeGateway));
         }
 
-        var http = IsAnonymous ? new() : ClientTokens.Http with { FollowsRedirects = followsRedirects };
+        var http = IsAnonymous || GatewayAddress.IsUrl(gateway) ? new() : ClientTokens.Http with { FollowsRedirects = followsRedirects };
         http = limit is null ? http : http with { ProblemOfServer = limit.OnCertificate };
 
         // No call waits for the connection of the frames, which is the one that follows no redirects.
         var timeout = limit?.Longest ?? _options.ProbeTimeout * (followsRedirects ? 1 : ProbeLimit.MaxPatience);
-        return http.Open(AddressOf(gateway), _credentials, handler =>
+        var pool = http.Open(AddressOf(gateway), _credentials, handler =>
         {
             (handler.EnableMultipleHttp2Connections, handler.ConnectTimeout) = (true, timeout);
             (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingAfter, PingTimeout);
             handler.ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop);
         });
+        pool.MaxResponseContentBufferSize = Limits.MaxMessageBytes;
+        return pool;
     }
 
     private static async ValueTask<Stream> ConnectAsync(EndPoint address, TaskCompletionSource accepted, CancellationToken stop)
@@ -90,9 +95,13 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    private Uri AddressOf(string gateway) => new($"{(_options.Transport is null ? _credentials.Scheme : Uri.UriSchemeHttps)}://{gateway}");
+    private Uri AddressOf(string gateway) =>
+        new(GatewayAddress.IsUrl(gateway) ? gateway : $"{(_options.Transport is null ? _credentials.Scheme : Uri.UriSchemeHttps)}://{gateway}");
 
-    private CallInvoker UnaryCallsTo(string gateway, HttpClient pool) =>
+    private CallInvoker UnaryCallsTo(string gateway, HttpClient pool, bool isPlain) =>
+        isPlain ? new PlainCalls(AddressOf(gateway), pool, _time) : GrpcCallsTo(gateway, pool);
+
+    private CallInvoker GrpcCallsTo(string gateway, HttpClient pool) =>
         GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes })
             .CreateCallInvoker();
 
@@ -118,7 +127,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             Failure = isRefused ? $"The client is not admitted: {problem}." : null,
             IsStarting = Array.Exists(probes, probe => probe.Starting is not null),
-            IsBusy = IsSecured && _time.GetElapsedTime(began) >= _options.ProbeTimeout / 2
+            IsBusy = gateways.Any(IsSecured) && _time.GetElapsedTime(began) >= _options.ProbeTimeout / 2
                 && (accepted.TrueForAll(signal => signal.Task.IsCompleted) || ThreadPoolWatch.WasStarvedWithin(_options.ProbeTimeout)),
         };
     }
@@ -136,7 +145,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private async Task<Probe> AskAsync(string gateway, TaskCompletionSource accepted, int patience, CancellationToken stop)
     {
-        using var limit = IsSecured ? new ProbeLimit(_options.ProbeTimeout, patience, _time, stop) : null;
+        using var limit = IsSecured(gateway) ? new ProbeLimit(_options.ProbeTimeout, patience, _time, stop) : null;
         var pool = NewPool(gateway, accepted: accepted, limit: limit);
         Probe? probe = null;
         SemaphoreSlim? entered = null;
@@ -148,7 +157,16 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
                 entered = s_handshakes;
             }
 
-            return probe = await SendHelloAsync(gateway, pool, limit, stop).ConfigureAwait(false);
+            var (isUrl, ended) = (GatewayAddress.IsUrl(gateway), limit?.Start() ?? stop);
+            probe = await SendHelloAsync(gateway, pool, isPlain: isUrl, limit, ended, stop).ConfigureAwait(false);
+            if (probe.MayNeedOtherCarrier && AddressOf(gateway).AbsolutePath == "/"
+                && await SendHelloAsync(gateway, pool, isPlain: !isUrl, limit, ended, stop).ConfigureAwait(false) is var other
+                && (other.Result != ProbeResult.Refused || other.Starting is not null))
+            {
+                probe = other;
+            }
+
+            return probe;
         }
         finally
         {
@@ -157,18 +175,21 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
     }
 
-    private async Task<Probe> SendHelloAsync(string gateway, HttpClient pool, ProbeLimit? limit, CancellationToken stop)
+    /// <param name="ended">Is cancelled at the end of the limit too.</param>
+    private async Task<Probe> SendHelloAsync(
+        string gateway, HttpClient pool, bool isPlain, ProbeLimit? limit, CancellationToken ended, CancellationToken stop)
     {
         try
         {
-            var node = new Node.NodeClient(UnaryCallsTo(gateway, pool));
+            var node = new Node.NodeClient(UnaryCallsTo(gateway, pool, isPlain));
             var deadline = _time.GetUtcNow() + (limit?.Longest ?? _options.ProbeTimeout);
-            var hello = await node.HelloAsync(
-                new() { Address = gateway }, deadline: deadline.UtcDateTime, cancellationToken: limit?.Start() ?? stop).ConfigureAwait(false);
+            var address = AddressOf(gateway) is var url && GatewayAddress.IsUrl(gateway) ? $"{url.Host}:{url.Port}" : gateway;
+            var hello = await node.HelloAsync(new() { Address = address }, deadline: deadline.UtcDateTime, cancellationToken: ended)
+                .ConfigureAwait(false);
             return new(
                 ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0))
             {
-                IsDirect = hello.IsOwnAddress,
+                IsDirect = hello.IsOwnAddress, IsPlain = isPlain,
             };
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied)
@@ -191,11 +212,15 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             var isLate = e.StatusCode == StatusCode.DeadlineExceeded || limit?.IsOver == true;
             var why = isLate || e.Status.Detail is "" ? "no answer in time" : e.Status.Detail;
-            var node = IsAnonymous ? "a node without TLS" : "a node";
+            var isClear = IsAnonymous && !IsSecured(gateway);
+            var node = isClear ? "a node without TLS" : "a node";
             var isAbsent = isLate
                 || e.Status.DebugException?.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            var advice = IsAnonymous && !isAbsent ? "; a node with TLS needs Credentials" : "";
-            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}");
+            var advice = isClear && !isAbsent ? "; a node with TLS needs Credentials" : "";
+            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}")
+            {
+                MayNeedOtherCarrier = !isAbsent,
+            };
         }
         catch (FormatException e)
         {
@@ -208,13 +233,18 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     {
         var gateway = found.Gateway!;
         var pool = _probed.Take(found.Probe) ?? NewPool(gateway);
-        var unary = UnaryCallsTo(gateway, pool);
+        var unary = UnaryCallsTo(gateway, pool, found.Probe!.IsPlain);
         var logger = _loggers.CreateLogger<FrameCarrier>();
         var frames = _options.UseFrames
             ? new FrameCarrier(AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, logger)
             : null;
         var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time) { Frames = frames };
-        return new Connection(found, pool, frames, calls, _options, _time) { Channel = unary, IsChecked = Interlocked.Increment(ref _connections) > 1 };
+        return new Connection(found, pool, frames, calls, _options, _time)
+        {
+            // Other services have only gRPC, and say so in their errors. Settings and flags never call them.
+            Channel = found.Probe.IsPlain && !GatewayAddress.IsUrl(gateway) ? GrpcCallsTo(gateway, pool) : unary,
+            IsChecked = Interlocked.Increment(ref _connections) > 1,
+        };
     }
 
     public void Dispose()

@@ -5,7 +5,7 @@ namespace Quicksilver.Core;
 /// <summary>Turns the connection string or the URLs of a client's options into gateways and an identity.</summary>
 internal static class ClientAddresses
 {
-    /// <summary>Returns options with gateways as <c>host:port</c>. Throws <see cref="ArgumentException"/> for invalid ones.</summary>
+    /// <summary>Returns options whose gateways are <c>host:port</c>, or URLs if they have a path. Throws <see cref="ArgumentException"/> for invalid ones.</summary>
     public static QuicksilverClientOptions Resolve(QuicksilverClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -29,7 +29,7 @@ internal static class ClientAddresses
                 : throw Invalid("both a connection string and Gateways are set. Remove Gateways: the string can have Gateway=HOST:PORT");
         }
 
-        var hasUrl = options.Gateways.Any(gateway => gateway?.Contains("://", StringComparison.Ordinal) == true);
+        var hasUrl = options.Gateways.Any(GatewayAddress.IsUrl);
         return hasUrl ? WithUrls(options, [.. options.Gateways.Select(ToUrl)]) : options;
     }
 
@@ -69,17 +69,12 @@ internal static class ClientAddresses
             throw Invalid("some URLs have http:// and others https://");
         }
 
-        if (urls.Any(url => url.AbsolutePath != "/"))
-        {
-            throw Invalid("a URL has a path, which the client's calls cannot have. Give the nodes a host name or a port of their own");
-        }
-
         if (options.Certificate is not null)
         {
             throw Invalid("a Certificate needs a gateway as HOST:PORT, and not the URL of an HTTP port");
         }
 
-        var resolved = options.With(urls.Select(url => $"{url.Host}:{url.Port}"));
+        var resolved = options.With(urls.Select(url => url.AbsolutePath == "/" ? $"{url.Host}:{url.Port}" : $"{url.AbsoluteUri.TrimEnd('/')}/"));
         (resolved.UseHttp, resolved.Scheme) = (true, urls[0].Scheme);
         return resolved;
     }

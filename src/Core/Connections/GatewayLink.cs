@@ -39,6 +39,7 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
     private readonly DrainingConnections _draining;
     private volatile Status _status = new("no connection attempt has finished yet");
     private volatile Open? _current;
+    private volatile TaskCompletionSource _unreachable = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // What was logged since there was a session: once, not for every try.
     private readonly HashSet<string> _logged = [];
@@ -100,6 +101,12 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
 
     /// <summary>Why there is no session, for people.</summary>
     public string Trouble => _status.Trouble;
+
+    /// <inheritdoc/>
+    public string? Outage => Current is null ? Failure(_status).Message : null;
+
+    /// <inheritdoc/>
+    public Task Unreachable => _unreachable.Task;
 
     internal static GatewayLinkOptions Checked(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers)
     {
@@ -236,6 +243,11 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
         if (found.Gateway is not { } gateway)
         {
             _status = new(found.Problem, found.Failure, found.IsWrongCounterpart, found.IsStarting);
+            if (!found.IsBusy)
+            {
+                _unreachable.TrySetResult();
+            }
+
             if (_logged.Add(""))
             {
                 LogNobody(found.Problem);
@@ -261,6 +273,7 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
                 $"the node of {gateway} is not ready",
                 "A gateway is reachable, but no node reported that it is ready in time. Retry, or set a longer deadline.");
             _logged.Clear();
+            _unreachable = _unreachable.Task.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _unreachable;
             _current = open;
             _policy.OnConnected(open.Session, isReturn: false);
         }

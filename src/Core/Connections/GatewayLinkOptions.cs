@@ -5,7 +5,7 @@ namespace Quicksilver.Core;
 /// <summary>How a link to a cluster behaves. Each time is more than zero and at most a day.</summary>
 internal sealed record GatewayLinkOptions
 {
-    /// <summary>Gateways in order of preference, <c>host:port</c>. At least one.</summary>
+    /// <summary>Gateways in order of preference: <c>host:port</c>, or the URL of an HTTP port. At least one.</summary>
     public required IReadOnlyList<string> Gateways { get; init; }
 
     /// <summary>Time between heartbeats. Default 1 s.</summary>
@@ -50,6 +50,9 @@ internal sealed record GatewayLinkOptions
     /// <inheritdoc cref="QuicksilverClientOptions.RequiresFrames"/>
     internal bool RequiresFrames { get; init; }
 
+    /// <summary>True if the gateways may be URLs, which the caller has checked.</summary>
+    internal bool HasUrls { get; init; }
+
     private static readonly TimeSpan MaxTime = TimeSpan.FromDays(1);
 
     /// <summary>What is wrong with these options, or null.</summary>
@@ -62,7 +65,7 @@ internal sealed record GatewayLinkOptions
 
         foreach (var gateway in Gateways)
         {
-            if (!GatewayAddress.TryParse(gateway, out _))
+            if (!GatewayAddress.TryParse(gateway, out _) && !(HasUrls && GatewayAddress.IsUrl(gateway)))
             {
                 return $"'{gateway}' is not HOST:PORT";
             }
@@ -88,6 +91,11 @@ internal sealed record GatewayLinkOptions
 /// <summary>A host and a port.</summary>
 internal readonly record struct GatewayAddress(string Host, int Port)
 {
+    public static bool IsUrl(string? gateway) => gateway?.Contains("://", StringComparison.Ordinal) == true;
+
+    /// <summary>The one spelling of a valid gateway.</summary>
+    public static string Normalize(string gateway) => IsUrl(gateway) ? gateway : Parse(gateway).ToString();
+
     /// <summary>As <see cref="TryParse"/>; throws <see cref="FormatException"/>.</summary>
     public static GatewayAddress Parse(string text) =>
         TryParse(text, out var address) ? address : throw new FormatException($"'{text}' is not HOST:PORT.");

@@ -16,7 +16,7 @@ internal class GatewayPolicy(Func<IReadOnlyList<string>> gateways, TimeProvider 
     protected TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>All gateways as sessions name them, best first.</summary>
-    protected string[] Gateways => [.. gateways().Select(gateway => GatewayAddress.Parse(gateway).ToString()).Distinct()];
+    protected string[] Gateways => [.. gateways().Select(GatewayAddress.Normalize).Distinct()];
 
     /// <summary>How often the node of the session is inspected, and others are looked for; null for never.</summary>
     public virtual TimeSpan? Period => null;

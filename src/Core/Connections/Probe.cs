@@ -36,6 +36,12 @@ internal sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Det
     /// <summary>True if the node has said that the address is its own, so that no other node answers there.</summary>
     internal bool IsDirect { get; init; }
 
+    /// <summary>True if the node has answered a POST request, and not gRPC.</summary>
+    internal bool IsPlain { get; init; }
+
+    /// <summary>True if something has answered at the address, but not a node. It may be a proxy that lacks the protocol.</summary>
+    internal bool MayNeedOtherCarrier { get; init; }
+
     /// <summary>True if the node has said that the caller's certificate is revoked.</summary>
     internal bool IsRevoked { get; init; }
 

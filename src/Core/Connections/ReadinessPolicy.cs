@@ -34,7 +34,7 @@ internal sealed partial class ReadinessPolicy(
     /// <summary>True for an answer of a history that the client knows to be replaced; null if it knows of none.</summary>
     public Func<AnswerContext, bool>? IsReplaced { get; init; }
 
-    /// <inheritdoc cref="QuicksilverClientOptions.StaysWhenPaused"/>
+    /// <summary>True for the link of readers, which must not undo a pause by leaving for another region.</summary>
     public bool StaysWhenPaused { get; init; }
 
     /// <inheritdoc/>
@@ -90,7 +90,7 @@ internal sealed partial class ReadinessPolicy(
         return true;
     }
 
-    /// <summary>Tables that get no more changes continue in a cluster that was built anew, but only at their first gateway.</summary>
+    /// <summary>Readers that get no more changes continue in a cluster that was built anew, but only at their first gateway.</summary>
     private bool IsNewCluster(LinkSession other, NodeHealth health) =>
         StaysWhenPaused && (_problem is not null || _isCutOff) && other.Gateway == Gateways[0] && health.Context.Cluster != own();
 

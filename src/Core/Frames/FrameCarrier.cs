@@ -46,12 +46,12 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     {
         if (ExpectsLargeResponse(context.Method))
         {
-            return CallOf(CallUnaryAsync(request, context, continuation));
+            return FrameFormat.CallOf(CallUnaryAsync(request, context, continuation));
         }
 
         if (_connection?.TryCall(context.Method, request, context.Options) is { } framed)
         {
-            return CallOf(AwaitFrameAsync(framed, request, context, continuation));
+            return FrameFormat.CallOf(AwaitFrameAsync(framed, request, context, continuation));
         }
 
         if (Interlocked.Increment(ref _unaryCalls) == CallsBeforeFrames)
@@ -74,10 +74,6 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
 
     private bool ExpectsLargeResponse(IMethod method) =>
         _hadLargeResponse.TryGetValue(method.Name, out var at) && time.GetElapsedTime(at) < UnaryAfterLarge;
-
-    private AsyncUnaryCall<T> CallOf<T>(Task<T> response) => new(
-        response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty,
-        static _ => { }, this);
 
     private async Task<TResponse> AwaitFrameAsync<TRequest, TResponse>(
         Task<TResponse> framed, TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
@@ -174,7 +170,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         using var stopOrLimit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, limit.Token);
         try
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, FrameFormat.Path))
+            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, $".{FrameFormat.Path}"))
             {
                 Version = HttpVersion.Version11, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
                 Headers = { { "Connection", "Upgrade" }, { "Upgrade", FrameFormat.Protocol } },

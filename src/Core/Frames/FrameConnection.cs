@@ -204,9 +204,7 @@ internal sealed class FrameConnection : IDisposable
         // Before the call is removed: if its answer cannot be parsed, it fails with the connection.
         if (head.Kind == FrameKind.Error)
         {
-            // A failed call must not look like one that succeeded.
-            var status = head.Status == (int)StatusCode.OK ? StatusCode.Unknown : (StatusCode)head.Status;
-            call.Refuse(new(new(status, head.Detail), head.ToMetadata()));
+            call.Refuse(head.ToException());
         }
         else if (head.Kind == FrameKind.TooLarge)
         {

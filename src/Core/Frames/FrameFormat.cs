@@ -37,6 +37,8 @@ internal static class FrameFormat
     /// <summary>Calls of one connection that the client has not got the answer to.</summary>
     public const int MaxCalls = 1_024;
 
+    private const int MaxDetailLength = 2_000;
+
     [ThreadStatic]
     private static Body? t_body;
 
@@ -101,6 +103,27 @@ internal static class FrameFormat
         context.Bytes = default;
         return message;
     }
+
+    /// <summary>Wraps a response that has not come by gRPC, for a generated client.</summary>
+    public static AsyncUnaryCall<T> CallOf<T>(Task<T> response) => new(
+        response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty,
+        static _ => { }, response);
+
+    /// <summary>The head that carries the error of a call.</summary>
+    public static FrameHead ErrorOf(ulong id, RpcException error)
+    {
+        var detail = error.Status.Detail;
+        var head = new FrameHead
+        {
+            Kind = FrameKind.Error, Id = id, Status = (int)error.StatusCode, Detail = detail[..Math.Min(detail.Length, MaxDetailLength)],
+        };
+        head.AddFields(error.Trailers);
+        return head;
+    }
+
+    /// <summary>The error that a head carries. A failed call must not look like one that succeeded, so its status is never OK.</summary>
+    public static RpcException ToException(this FrameHead head) =>
+        new(new(head.Status == (int)StatusCode.OK ? StatusCode.Unknown : (StatusCode)head.Status, head.Detail), head.ToMetadata());
 
     public static void AddFields(this FrameHead head, Metadata? metadata)
     {

@@ -86,10 +86,10 @@ internal sealed partial class KeyspaceClient
     public ValueTask<KeyspaceSize> GetSizeAsync(string prefix, ReadOptions? options, CancellationToken cancellation) =>
         SizeRead.RunAsync(this, prefix, options ?? ReadOptions.Session, cancellation);
 
-    private delegate TRow RowReader<out TRow>(Key key, RowContent row, LogPosition at);
+    private delegate TRow RowParser<out TRow>(Key key, RowContent row, LogPosition at);
 
     private async ValueTask<ScanPage<TRow>> ReadPageAsync<TRow>(
-        ScanOptions options, ScanFlags flags, ReadOnlyMemory<byte> cursor, RowReader<TRow> read, CancellationToken cancellation)
+        ScanOptions options, ScanFlags flags, ReadOnlyMemory<byte> cursor, RowParser<TRow> read, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (options.PageSize is < 1 or > Limits.MaxScanRows)
@@ -129,7 +129,7 @@ internal sealed partial class KeyspaceClient
     }
 
     private async ValueTask<ScanPage<TRow>> AskForPageAsync<TRow>(
-        ScanOptions options, ScanFlags flags, ReadOnlyMemory<byte> cursor, RowReader<TRow> read, CancellationToken cancellation)
+        ScanOptions options, ScanFlags flags, ReadOnlyMemory<byte> cursor, RowParser<TRow> read, CancellationToken cancellation)
     {
         flags |= options.Reverse ? ScanFlags.Reverse : ScanFlags.None;
         var answer = await ReadAsync(
@@ -147,7 +147,7 @@ internal sealed partial class KeyspaceClient
     /// <summary>The rows of a page, as the changes that make them.</summary>
     internal List<Change> ToPuts(ScanAnswer answer) => Unpack<Change>(answer, (key, row, at) => new Change.Put(key, ToEntry(key, row, at)));
 
-    private static List<TRow> Unpack<TRow>(ScanAnswer answer, RowReader<TRow> read)
+    private static List<TRow> Unpack<TRow>(ScanAnswer answer, RowParser<TRow> read)
     {
         var rows = new List<TRow>();
         var reader = new ByteReader(answer.Rows.Span);

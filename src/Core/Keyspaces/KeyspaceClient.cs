@@ -186,7 +186,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     private static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> buffer, ReadOnlySpan<byte> part) =>
         buffer.Span.Overlaps(part, out var offset) ? buffer.Slice(offset, part.Length) : part.ToArray();
 
-    private static DateTimeOffset? ToTime(LogTime expiresAt) =>
+    internal static DateTimeOffset? ToTime(LogTime expiresAt) =>
         expiresAt == LogTime.None ? null : DateTimeOffset.FromUnixTimeMilliseconds(expiresAt.Value);
 
     /// <inheritdoc/>

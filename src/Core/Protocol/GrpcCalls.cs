@@ -125,10 +125,13 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             {
                 Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), Start = request.Start.ToBytes(), End = request.End.ToBytes(),
                 Limit = request.Limit, Cursor = request.Cursor.ToBytes(), Flags = (uint)request.Flags,
-                AcceptsMixedPages = request.AcceptsMixedPages,
+                AcceptsMixedPages = request.AcceptsMixedPages, AcceptsSharedPages = request.AcceptsSharedPages,
             },
             Options(cancellation))).ConfigureAwait(false);
-        return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Cursor.ToPayload(), answer.Problem.ToProblem());
+        return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Cursor.ToPayload(), answer.Problem.ToProblem())
+        {
+            RawLength = answer.RawLength, ReadAt = new(answer.ReadAt),
+        };
     }
 
     public async ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, Core.WatchRequest request, CancellationToken cancellation) =>

@@ -37,6 +37,7 @@ internal sealed class HostedTable<T>(IQuicksilverClient client, string keyspace,
             throw new InvalidOperationException("A table needs a client. Call AddQuicksilverClient or AddQuicksilverReplica first.");
         }
 
+        HostBinding.ReadersOf(services).ClaimCacheFile(options.CachePath);
         HostedTable<T> Find(IServiceProvider provider) => provider.GetRequiredKeyedService<HostedTable<T>>(name);
         services.AddSingleton(added);
         services.AddKeyedSingleton(name, (provider, _) =>

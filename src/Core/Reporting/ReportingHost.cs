@@ -13,7 +13,7 @@ internal sealed class ReportingHost
     private volatile Func<string?>? _findFailedService;
     private volatile bool _isStopping;
     private RequestCounter[] _counters = [];
-    private IHostTable[] _tables = [];
+    private CatchUp[] _tables = [];
 
     public event Action? Started;
 
@@ -22,7 +22,7 @@ internal sealed class ReportingHost
     /// <summary>The counters that want the calls of the grains and hubs of the host.</summary>
     public RequestCounter[] Counters => Volatile.Read(ref _counters);
 
-    public IHostTable[] Tables => Volatile.Read(ref _tables);
+    public CatchUp[] Tables => Volatile.Read(ref _tables);
 
     /// <summary>True if the application has a host. To be set before the first report.</summary>
     public bool IsExpected { get; set; }
@@ -59,9 +59,9 @@ internal sealed class ReportingHost
 
     public void Remove(RequestCounter counter) => ImmutableInterlocked.Update(ref _counters, all => Array.FindAll(all, one => one != counter));
 
-    public void Add(IHostTable table) => ImmutableInterlocked.Update(ref _tables, all => [.. all, table]);
+    public void Add(CatchUp table) => ImmutableInterlocked.Update(ref _tables, all => [.. all, table]);
 
-    public void Remove(IHostTable table) => ImmutableInterlocked.Update(ref _tables, all => Array.FindAll(all, one => one != table));
+    public void Remove(CatchUp table) => ImmutableInterlocked.Update(ref _tables, all => Array.FindAll(all, one => one != table));
 
     public void OnStopping()
     {

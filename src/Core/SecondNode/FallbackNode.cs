@@ -3,13 +3,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Core;
 
 /// <summary>
-/// A node of another region, as the second node of tables. It answers only watches. Safe for concurrent use.
+/// A node of another region, as the second node of readers. It answers only watches. Safe for concurrent use.
 /// Invariant: it passes on no change of another ring, and none that a pause keeps from the first node.
 /// </summary>
-/// <param name="tables">The session of the tables, which never writes.</param>
+/// <param name="readers">The session of the readers, which never writes.</param>
 /// <param name="firstHealth">What the first node has said last; null if it has not answered.</param>
 internal sealed class FallbackNode(
-    LinkSession fallback, ILink first, Session tables, NodeHealth? firstHealth, Func<LinkSession, Task<NodeHealth>> health, TimeProvider time)
+    LinkSession fallback, ILink first, Session readers, NodeHealth? firstHealth, Func<LinkSession, Task<NodeHealth>> health, TimeProvider time)
     : INodeCalls
 {
     /// <summary>An answer waits this long for that of the first node, so that the first node is rarely asked.</summary>
@@ -52,7 +52,7 @@ internal sealed class FallbackNode(
             return Withhold(answer);
         }
 
-        if (tables.Token?.Position.Covers(answer.To) != true)
+        if (readers.Token?.Position.Covers(answer.To) != true)
         {
             await AskFirstAsync().ConfigureAwait(false);
             _lead = IsFirstPaused || _firstHealth?.Context.Position.Covers(answer.To) == true ? _lead : new(answer.To);

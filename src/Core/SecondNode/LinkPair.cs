@@ -49,16 +49,25 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
     /// <inheritdoc/>
     public LinkSession? Current => first.Current is { } own && !ReferenceEquals(own, _silent) ? own : spare.Current ?? first.Current;
 
-    /// <summary>The link to another region, which only the client of tables has. It never takes the calls of the first link.</summary>
+    /// <inheritdoc/>
+    public string? Outage => Current is null ? first.Outage : null;
+
+    /// <inheritdoc/>
+    public Task Unreachable => first.Unreachable;
+
+    /// <summary>The link to another region, which only readers have. It never takes the calls of the first link.</summary>
     public SpareLink? OtherRegion { get; init; }
+
+    /// <summary>Readers that name a second node need it from their start.</summary>
+    public TimeSpan StartsSpareAfter { get; init; } = SpareAfter;
 
     public TimeSpan RoundTrip => spare.RoundTrip;
 
     /// <summary>The session that can answer in place of another one; null if there is none.</summary>
     public LinkSession? SpareFor(LinkSession session) => spare.Current is { } other && !ReferenceEquals(other, session) ? other : null;
 
-    /// <summary>The node at which a table watches beside that of a session: the spare, or else a node of another region.</summary>
-    public INodeCalls? SecondForTable(LinkSession session) => SpareFor(session)?.Node ?? OtherRegion?.Fallback;
+    /// <summary>The node at which a reader watches beside that of a session: the spare, or else a node of another region.</summary>
+    public INodeCalls? SecondForReader(LinkSession session) => SpareFor(session)?.Node ?? OtherRegion?.Fallback;
 
     /// <summary>The session for a part of a large value while changes come from another region; null for any other read.</summary>
     public LinkSession? FallbackFor(ReadOptions read) =>
@@ -108,7 +117,7 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
 
             // The loops outlive the scopes and the trace of the call that starts them.
             using var suppressed = ExecutionContext.IsFlowSuppressed() ? default(AsyncFlowControl?) : ExecutionContext.SuppressFlow();
-            var left = SpareAfter - time.GetElapsedTime(_began);
+            var left = StartsSpareAfter - time.GetElapsedTime(_began);
             var delay = left > TimeSpan.Zero ? left : TimeSpan.Zero;
             spare.Start(delay);
             OtherRegion?.Start(delay + OtherRegionAfter);

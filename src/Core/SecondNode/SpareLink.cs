@@ -94,7 +94,7 @@ internal sealed partial class SpareLink(
 
         // The address of the first link comes last: it can lead to another node only if it is that of a load balancer.
         var result = Candidate.Unsuitable;
-        foreach (var gateway in gateways.Select(gateway => GatewayAddress.Parse(gateway).ToString()).OrderBy(gateway => gateway == own.Gateway))
+        foreach (var gateway in gateways.Select(GatewayAddress.Normalize).OrderBy(gateway => gateway == own.Gateway))
         {
             var candidate = await TryAsync(gateway, own).ConfigureAwait(false);
             if (candidate == Candidate.Usable || _stop.IsCancellationRequested)

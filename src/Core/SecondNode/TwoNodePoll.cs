@@ -13,13 +13,16 @@ internal sealed class TwoNodePoll(LinkPair links)
     private Request? _second;
     private bool _isSecondCurrent;
 
-    public bool HasSecond => links.Current is { } current && links.SecondForTable(current) is not null;
+    public bool HasSecond => links.Current is { } current && links.SecondForReader(current) is not null;
+
+    /// <summary>The second node, if it is in the region of the first one.</summary>
+    public INodeCalls? Neighbour => links.Current is { } current ? links.SpareFor(current)?.Node : null;
 
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, WatchCursor cursor, Func<INodeCalls, ValueTask<WatchAnswer>> send)
     {
-        if (links.Current is not { } current || links.SecondForTable(current) is not { } spare || spare == node)
+        if (links.Current is not { } current || links.SecondForReader(current) is not { } spare || spare == node)
         {
             return await send(node).ConfigureAwait(false);
         }

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Primitives;
 using Quicksilver.Core;
 using Quicksilver.Model;
@@ -9,13 +8,12 @@ namespace Quicksilver.Client;
 /// <summary>A table that its caller owns. After its disposal it keeps its last state, and follows no more changes.</summary>
 public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyncDisposable, IDisposable
 {
-    /// <summary>Null over a keyspace that the application has implemented.</summary>
-    private readonly QuicksilverClient? _client;
-    private readonly TableWaiter? _waiter;
-    private readonly KeyspaceStaging? _staging;
+    private readonly QuicksilverClient _client;
+    private readonly TableWaiter _waiter;
+    private readonly KeyspaceStaging _staging;
     private readonly IEmbeddedKeyspace? _embedded;
     private readonly TableOptions<T> _options;
-    private readonly TableFollower<T> _follower;
+    private readonly TableReader<T> _reader;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
 
@@ -28,23 +26,18 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     private TaskCompletionSource _nextState = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
 
-    // The watch and the waiters both bring the table further. They write the state, the signals and these under the lock.
+    // The follower and the waiters both bring the table further. They write the state, the signals and these under the lock.
     private readonly Lock _gate = new();
     private WatchCursor _cursor;
     private long _version;
 
-    private LiveTable(IKeyspace keyspace, IClientKeyspace? origin, TableOptions<T> options)
+    private LiveTable(ReaderConnection connection, KeyspaceName name, IClientKeyspace origin, TableOptions<T> options)
     {
-        var client = origin?.Client;
-        (_client, _options, _embedded) = (client, options, origin as IEmbeddedKeyspace);
-        if (origin is not null && keyspace is KeyspaceClient watched)
-        {
-            (_waiter, _staging) = (new(this, watched, origin, options.Prefix, _stop.Token), watched.Staging);
-        }
-
-        _time = client?.Requests.Time ?? TimeProvider.System;
-        _logger = client?.Loggers.CreateLogger(TableLog.Category) ?? NullLogger.Instance;
-        _follower = new(keyspace, options, Publish, _time, _logger);
+        var followed = connection.Keyspace(name.Value);
+        (_client, _options, _embedded, _time) = (origin.Client, options, origin as IEmbeddedKeyspace, origin.Client.Requests.Time);
+        (_waiter, _staging) = (new(this, followed, origin, options.Prefix, _stop.Token), followed.Staging);
+        _logger = _client.Loggers.CreateLogger(TableLog.Category);
+        _reader = new(connection, name, options, Publish, _logger);
     }
 
     /// <inheritdoc/>
@@ -54,9 +47,9 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     public bool IsLoaded => _state is not null;
 
     /// <inheritdoc/>
-    public string? Problem => _follower.Problem;
+    public string? Problem => _reader.Problem;
 
-    string ITableStatus.Name => _follower.Name;
+    string ITableStatus.Name => _reader.Name;
 
     Revision ITableStatus.Revision => ((IAwaitedTable)this).Progress.Position.Revision;
 
@@ -78,14 +71,14 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     /// <inheritdoc/>
     public ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default)
     {
-        if (_waiter is null || revision <= Revision.None)
+        if (revision <= Revision.None)
         {
             return WaitForWatchAsync(revision, cancellation);
         }
 
         // After a restore, the revision of a new write can be lower than that of the table's old state.
-        return _state is { } state && state.Revision >= revision && !_client!.SessionState.History.Replaces(state.Position.History)
-            && !_staging!.MayBeStagedAt(state.Position with { Revision = revision })
+        return _state is { } state && state.Revision >= revision && !_client.SessionState.History.Replaces(state.Position.History)
+            && !_staging.MayBeStagedAt(state.Position with { Revision = revision })
             ? new(state)
             : WaitWithRequestsAsync(revision, cancellation);
     }
@@ -113,7 +106,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
     /// <inheritdoc/>
     public IChangeToken GetChangeToken() =>
-        new TableChangeToken(e => _logger.CallbackFailed(_follower.Name, e), Volatile.Read(ref _nextChange).Token);
+        new TableChangeToken(e => _logger.CallbackFailed(_reader.Name, e), Volatile.Read(ref _nextChange).Token);
 
     /// <summary>Stops following. Calls of <see cref="WaitForAsync"/> that still wait throw <see cref="ObjectDisposedException"/>.</summary>
     public async ValueTask DisposeAsync()
@@ -140,15 +133,17 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
     internal static LiveTable<T> Start(IKeyspace keyspace, TableOptions<T> options)
     {
-        var client = (keyspace as IClientKeyspace)?.Client;
-        var watched = client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace;
-        if (keyspace is KeyspaceClient { Reports: { } ofApplication } && watched is KeyspaceClient { Reports: { } ofTables })
+        var origin = keyspace as IClientKeyspace ?? throw new NotSupportedException(
+            $"A table needs a keyspace of QuicksilverClient or of the embedded replica, and not {keyspace.GetType().Name}. "
+            + "Open it from the client that this one wraps. In a test, replace ITable<T> with a fake, or use the test server.");
+        var connection = origin.Client.Readers;
+        if (keyspace is KeyspaceClient { Reports: { } ofApplication } && connection.Keyspace(keyspace.Name.Value).Reports is { } ofTables)
         {
             ofApplication.ShareRejectionsWith(ofTables);
         }
 
-        var table = new LiveTable<T>(watched, keyspace as IClientKeyspace, options.Copy());
-        client?.Requests.Instruments?.Add(table);
+        var table = new LiveTable<T>(connection, keyspace.Name, origin, options.Copy());
+        origin.Client.Requests.Instruments?.Add(table);
         table._loop = Detached.Run(table.RunAsync);
         return table;
     }
@@ -156,12 +151,12 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     /// <summary>Waits for the first load while that makes progress, unless the table is optional.</summary>
     internal async Task WaitForStartAsync(CancellationToken cancellation)
     {
-        if (_options.Optional || _client is { HasNoCluster: true })
+        if (_options.Optional || _client.HasNoCluster)
         {
             return;
         }
 
-        Task ended = Task.WhenAny(Volatile.Read(ref _nextState).Task, _follower.Refused);
+        Task ended = Task.WhenAny(Volatile.Read(ref _nextState).Task, _reader.Refused);
         var snapshot = new SnapshotClock(_time);
         for (var left = _options.StartTimeout; !IsLoaded && !ended.IsCompleted && left > TimeSpan.Zero;)
         {
@@ -169,58 +164,59 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
             await ended.WaitAsync(wait, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
             snapshot.Observe(_embedded?.Snapshot ?? default);
-            left = _options.StartTimeout - TimeSpan.FromTicks(Math.Min(_follower.SinceProgress.Ticks, snapshot.SinceProgress.Ticks));
+            left = _options.StartTimeout - TimeSpan.FromTicks(Math.Min(_reader.SinceProgress.Ticks, snapshot.SinceProgress.Ticks));
         }
 
+        _reader.StartFromCache();
         if (!IsLoaded)
         {
-            throw NotLoaded(ended.IsCompleted ? "" : " To wait longer, raise its StartTimeout; to start without it, set Optional.");
+            throw NotLoaded(ended.IsCompleted ? "" : " To wait longer, raise its StartTimeout; to start without the cluster, set CacheFile or Optional.");
         }
     }
 
     private async Task RunAsync()
     {
-        await _follower.RunAsync(_stop.Token).ConfigureAwait(false);
-        _client?.Requests.Instruments?.Remove(this);
+        await _reader.RunAsync(_stop.Token).ConfigureAwait(false);
+        _client.Requests.Instruments?.Remove(this);
         lock (_gate)
         {
             _nextState.SetCanceled(CancellationToken.None);
         }
     }
 
-    private void Publish(TableState<T> state)
+    private void Publish(TableState<T> state, Publication publication, Revision? validSince)
     {
-        var cursor = _follower.ServedAt;
-        if (_follower.IsAtChange && _staging?.MayBeStagedAt(state.Position) == true)
+        var (cursor, isAtChange) = (publication.Cursor, publication.Kind == PublicationKind.Change);
+        if (isAtChange && _staging.MayBeStagedAt(state.Position))
         {
             _staging.IsWrite.Update(state.Position, static _ => false);
         }
 
         lock (_gate)
         {
-            // Invariant: within one history a table never goes back, although its waiters may have brought it ahead of its watch.
+            // Invariant: within one history a table never goes back, although its waiters may have brought it ahead of its follower.
             var isSameHistory = _state?.Position.History == state.Position.History;
             if (isSameHistory && state.Revision < _cursor.Position.Revision)
             {
                 return;
             }
 
-            var hasSameRows = !_follower.IsAtChange && isSameHistory && cursor.Keyspace == _cursor.Keyspace
+            var hasSameRows = !isAtChange && isSameHistory && cursor.Keyspace == _cursor.Keyspace
                 && state.Segments == _state!.Segments && state.Invalid == _state.Invalid;
-            Serve(hasSameRows ? state : Backdate(state, cursor), cursor, hasSameRows);
+            Serve(hasSameRows || isAtChange ? state : Backdate(state, cursor, validSince), cursor, hasSameRows);
         }
     }
 
     /// <summary>Gives a load or a move in a staged keyspace a revision that is not a staged write, if one is known. Needs the lock.</summary>
-    private TableState<T> Backdate(TableState<T> state, WatchCursor cursor)
+    private TableState<T> Backdate(TableState<T> state, WatchCursor cursor, Revision? validSince)
     {
-        if (_follower.IsAtChange || _staging?.MayBeStagedAt(state.Position) != true)
+        if (!_staging.MayBeStagedAt(state.Position))
         {
             return state;
         }
 
         var shown = _state?.Position.History == state.Position.History ? _state.Revision : Revision.None;
-        if (_follower.ValidSince is { } since && (since > shown || cursor.Keyspace == _cursor.Keyspace))
+        if (validSince is { } since && (since > shown || cursor.Keyspace == _cursor.Keyspace))
         {
             _staging.IsWrite.Update(state.Position with { Revision = since }, static _ => false);
             return state.At(since > shown ? since : shown);
@@ -235,7 +231,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     {
         // A table of a staged keyspace keeps the revision of its last change. A newer one may be that of a staged write, and
         // another table that is to catch up with this one would then wait for its rollout.
-        var keepsRevision = hasSameRows && _staging?.MayBeStagedAt(state.Position) == true
+        var keepsRevision = hasSameRows && _staging.MayBeStagedAt(state.Position)
             && _staging.IsWrite.Find(_state!.Position) != true;
         var isChange = state.Segments != _state?.Segments;
         (_cursor, _version) = (cursor, hasSameRows ? _version : _version + 1);
@@ -255,7 +251,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     {
         while (true)
         {
-            var version = await _waiter!.WaitAsync(revision, cancellation).ConfigureAwait(false);
+            var version = await _waiter.WaitAsync(revision, cancellation).ConfigureAwait(false);
             lock (_gate)
             {
                 if ((version ?? _version) == _version && _cursor.Position.Revision >= revision)
@@ -335,7 +331,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         catch (Exception e)
         {
             progress.OnFailed(change);
-            _logger.ListenerFailed(_follower.Name, e);
+            _logger.ListenerFailed(_reader.Name, e);
         }
     }
 
@@ -347,10 +343,10 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            _logger.CallbackFailed(_follower.Name, e);
+            _logger.CallbackFailed(_reader.Name, e);
         }
     }
 
     private QuicksilverException NotLoaded(string advice) =>
-        new(QuicksilverErrorCode.Unavailable, $"Table '{_follower.Name}' has not loaded. {Problem}{advice}");
+        new(QuicksilverErrorCode.Unavailable, $"Table '{_reader.Name}' has not loaded. {Problem}{advice}");
 }

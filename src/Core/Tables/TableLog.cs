@@ -24,4 +24,7 @@ internal static partial class TableLog
 
     [LoggerMessage(6, LogLevel.Error, "A callback of a change token of table '{Table}' has thrown, and is not repeated. Correct the callback, or use OnChange")]
     public static partial void CallbackFailed(this ILogger logger, string table, Exception exception);
+
+    [LoggerMessage(7, LogLevel.Warning, "Table '{Table}' starts from its cache file, at revision {Revision}. {Cause} It catches up when a node answers")]
+    public static partial void StartedFromCache(this ILogger logger, string table, Revision revision, string? cause);
 }

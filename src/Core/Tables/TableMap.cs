@@ -53,11 +53,9 @@ internal static class TableMap
         }
     }
 
-    public static IEnumerable<TableSlot<T>> RowsOf<T>(TableSlot<T>[][][] groups) => RowsOf(groups.SelectMany(group => group));
-
-    public static IEnumerable<TableSlot<T>> RowsOf<T>(IEnumerable<TableSlot<T>[]> segments)
+    public static IEnumerable<TableSlot<T>> RowsOf<T>(TableSlot<T>[][][] groups)
     {
-        foreach (var segment in segments)
+        foreach (var segment in groups.SelectMany(group => group))
         {
             foreach (var slot in segment)
             {

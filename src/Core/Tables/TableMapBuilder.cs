@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Quicksilver.Client;
 
 namespace Quicksilver.Core;
@@ -20,6 +21,9 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     /// <summary>Leaves enough bits of the hash for the slot.</summary>
     private const int MaxSegments = 1 << 18;
 
+    /// <summary>A list of so many rows is not yet a large object, whose garbage only a full collection removes.</summary>
+    private const int ScannedRows = 2_048;
+
     private static readonly TableSlot<T>[] s_empty = new TableSlot<T>[1];
 
     private TableSlot<T>[][] _segments = [s_empty];
@@ -33,7 +37,7 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     /// The first rows, for as long as their keys ascend and are therefore distinct, as in a scan. They are placed together, because new
     /// objects that are scattered over old segments make each garbage collection slow. Null once they are placed.
     /// </summary>
-    private List<TableSlot<T>>? _scanned = [];
+    private List<List<TableSlot<T>>>? _scanned = [[]];
 
     /// <summary>Up to this count, the segments grow instead of being split, because the heap had no space for a second map.</summary>
     private long _unsplitRows;
@@ -86,15 +90,24 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
         return _groups[..]!;
     }
 
-    public void Set(string key, T value, int bytes)
+    /// <summary>Returns the row that it replaces, or a free slot.</summary>
+    public TableSlot<T> Set(string key, T value, int bytes) => Set(new(key, value, TableMap.HashOf(key), bytes));
+
+    /// <inheritdoc cref="Set(string, T, int)"/>
+    public TableSlot<T> Set(in TableSlot<T> row)
     {
-        var hash = TableMap.HashOf(key);
-        if (_scanned is not null && (Count == 0 || string.CompareOrdinal(_scanned[^1].Key, key) < 0))
+        var (key, hash) = (row.Key!, row.Hash);
+        if (_scanned is [.., var last] && (Count == 0 || ByteOrder.Instance.Compare(last[^1].Key, key) < 0))
         {
-            _scanned.Add(new(key, value, hash, bytes));
+            if (last.Count == ScannedRows)
+            {
+                _scanned.Add(last = new(ScannedRows));
+            }
+
+            last.Add(row);
             Count++;
-            Bytes += bytes;
-            return;
+            Bytes += row.Bytes;
+            return default;
         }
 
         PlaceScanned();
@@ -112,15 +125,18 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
             Count++;
         }
 
-        Bytes += bytes - slot.Bytes;
-        slot = new(key, value, hash, bytes);
+        var replaced = slot;
+        Bytes += row.Bytes - replaced.Bytes;
+        slot = row;
+        return replaced;
     }
 
-    public void Remove(string key)
+    /// <summary>Returns the row that it removes, or a free slot.</summary>
+    public TableSlot<T> Remove(string key)
     {
         if (Find(key) is not { Key: not null } row)
         {
-            return;
+            return default;
         }
 
         var number = (int)row.Hash & (_segments.Length - 1);
@@ -137,13 +153,22 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
             segment[place] = default;
             Place(segment, next);
         }
+
+        return row;
     }
 
-    /// <summary>Visits all rows.</summary>
-    public void RemoveWhere(Func<string, bool> isRemoved)
+    /// <summary>Adds the keys that have a hash to a list. There is rarely more than one.</summary>
+    public void FindKeys(uint hash, List<string> keys)
     {
         PlaceScanned();
-        TableMap.RowsOf(_segments).Select(row => row.Key!).Where(isRemoved).ToList().ForEach(Remove);
+        var segment = _segments[(int)hash & (_segments.Length - 1)];
+        for (var place = TableMap.HomeOf(hash, segment.Length); segment[place].Key is { } key; place = (place + 1) % segment.Length)
+        {
+            if (segment[place].Hash == hash)
+            {
+                keys.Add(key);
+            }
+        }
     }
 
     /// <summary>Returns a segment that may be changed, and that is at most 60 % full with one more row.</summary>
@@ -178,14 +203,14 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
             return;
         }
 
-        Rebuild(TableMap.RowsOf(_segments));
+        Rebuild(_segments, static segment => segment);
     }
 
     private void PlaceScanned()
     {
         if (_scanned is not null)
         {
-            Rebuild(_scanned);
+            Rebuild(_scanned, static rows => CollectionsMarshal.AsSpan(rows));
             _scanned = null;
         }
     }
@@ -193,7 +218,9 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     private bool AreTooFew(int segments) =>
         Count > segments * (segments < MaxSmallSegments ? SegmentRows : LargeSegmentRows) && segments < MaxSegments;
 
-    private void Rebuild(IEnumerable<TableSlot<T>> rows)
+    private delegate ReadOnlySpan<TableSlot<T>> SlotsOf<in TPart>(TPart part);
+
+    private void Rebuild<TPart>(IEnumerable<TPart> parts, SlotsOf<TPart> slotsOf)
     {
         var segments = _segments.Length;
         while (AreTooFew(segments))
@@ -203,20 +230,26 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
 
         _groups = new TableSlot<T>[Math.Max(1, segments / TableMap.GroupSize)][][];
         _counts = new int[segments];
-        foreach (var row in rows)
+        foreach (var part in parts)
         {
-            _counts[(int)row.Hash & (_counts.Length - 1)]++;
+            foreach (ref readonly var row in slotsOf(part))
+            {
+                _counts[(int)row.Hash & (segments - 1)] += row.Key is null ? 0 : 1;
+            }
         }
 
         _segments = Array.ConvertAll(_counts, NewSegment);
         _isOwn = Array.ConvertAll(_counts, _ => true);
-        foreach (var row in rows)
+        foreach (var part in parts)
         {
-            Place(_segments[(int)row.Hash & (_counts.Length - 1)], row);
+            foreach (ref readonly var row in slotsOf(part))
+            {
+                Place(_segments[(int)row.Hash & (segments - 1)], row);
+            }
         }
     }
 
-    private static TableSlot<T>[] NewSegment(int rows) => new TableSlot<T>[(3 * rows) + 1];
+    private static TableSlot<T>[] NewSegment(int rows) => new TableSlot<T>[(11 * rows / 4) + 1];
 
     /// <summary>Adds a row that the segment does not have.</summary>
     private static void Place(TableSlot<T>[] segment, in TableSlot<T> row)

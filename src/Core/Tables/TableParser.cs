@@ -1,82 +1,99 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Core;
 
-/// <summary>Parses and checks the values of a table. No reason quotes a value, so the message of an exception is never used.</summary>
+/// <summary>
+/// Parses and checks the values of a table. No reason quotes a value, so the message of an exception is never used.
+/// Invariant: the functions of the table's options get one call at a time, so they need not be thread-safe.
+/// </summary>
 internal sealed class TableParser<T>(TableOptions<T> options)
 {
     private const string Guarded = "Runs only if the application permits reflection for JSON.";
 
-    private readonly Func<Entry, T?>? _parse = ChooseFunction(options);
-    private readonly TypedJson<T>? _json = ChooseFunction(options) is null ? TypedJson<T>.For(options.JsonType ?? Reflected()) : null;
-    private readonly Func<T, bool>? _validate = options.Validate;
+    private readonly Func<string, Entry, T?>? _parse = options.ParseWithKey ?? (options.Parse is { } parse ? (_, entry) => parse(entry) : null);
+    private readonly TypedJson<T>? _json = IsJson(options) ? TypedJson<T>.For(options.JsonType ?? Reflected()) : null;
+    private readonly bool _hasChecks = options is not { Validate: null, ValidateWithKey: null, Indexes.Count: 0 };
 
     public PropertyCensus Census { get; } = new();
 
-    /// <summary>Returns why the entry is invalid, or null.</summary>
-    /// <param name="key">Null if the key is not UTF-8.</param>
-    public RowProblem? TryParse(string? key, Entry entry, out T? value)
+    /// <summary>True if <see cref="TryParse"/> may run on several threads, each with a census of its own.</summary>
+    public bool IsThreadSafe => _parse is null;
+
+    public IList<TableIndex<T>> Indexes => options.Indexes;
+
+    public static Entry EntryOf(in RowContent row, HistoryId history) =>
+        new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = KeyspaceClient.ToTime(row.ExpiresAt), History = history };
+
+    /// <summary>Returns why the row does not fit the type, or null.</summary>
+    public string? TryParse(string key, in RowContent row, HistoryId history, PropertyCensus census, out T? value)
     {
         value = default;
-        if (key is null)
-        {
-            return new("The key is not UTF-8.", IsParsed: false);
-        }
-
-        var isParsed = false;
         try
         {
-            if (Read(key, entry, out value) is { } reason)
+            if (_json is null)
             {
-                return new(reason, isParsed);
+                value = _parse is null ? Convert(row, history) : _parse(key, EntryOf(row, history));
+            }
+            else
+            {
+                census.BeginRow(key);
+                if (_json.TryRead(row.Value, out value, census) is { } error)
+                {
+                    return $"The value {error.Message}";
+                }
             }
 
-            isParsed = true;
-            return _validate?.Invoke(value!) == false ? new("The value fails the table's validation.", isParsed) : null;
-        }
-        catch (JsonException e)
-        {
-            return new($"The value is not JSON of type {typeof(T).Name}: {JsonMismatch.PositionOf(e)}.", isParsed);
+            return value is null ? $"The value is not a valid {JsonShape.NameOf(typeof(T))}." : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return new($"Reading the value as {typeof(T).Name} threw {e.GetType().Name}.", isParsed);
+            return ReasonOf(e);
         }
     }
 
-    private string? Read(string key, Entry entry, out T? value)
+    /// <summary>Returns why the application rejects a parsed value, or null.</summary>
+    public string? Check(string key, T value)
     {
-        if (_json is null)
+        if (!_hasChecks)
         {
-            value = _parse!(entry);
+            return null;
         }
-        else
+
+        var isValid = false;
+        try
         {
-            Census.BeginRow(key);
-            if (_json.TryRead(entry.Value.Span, out value, Census) is { } error)
+            isValid = options.Validate?.Invoke(value) != false && options.ValidateWithKey?.Invoke(key, value) != false;
+            for (var i = 0; isValid && i < options.Indexes.Count; i++)
             {
-                return $"The value {error.Message}";
+                options.Indexes[i].Check(value);
             }
-        }
 
-        return value is null ? $"The value is not a valid {JsonShape.NameOf(typeof(T))}." : null;
+            return isValid ? null : "The value fails the table's validation.";
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return isValid ? $"An index of the table threw {e.GetType().Name} for the value." : ReasonOf(e);
+        }
     }
 
-    /// <summary>Returns null if the values are JSON.</summary>
-    private static Func<Entry, T?>? ChooseFunction(TableOptions<T> options) => options switch
-    {
-        { Parse: { } parse } => parse,
-        { JsonType: not null } => null,
-        _ when typeof(T) == typeof(string) => entry => Utf8.IsValid(entry.Value.Span) ? (T)(object)entry.Text : default,
-        _ when typeof(T) == typeof(byte[]) => entry => (T)(object)entry.Value.ToArray(),
-        _ when typeof(T) == typeof(ReadOnlyMemory<byte>) => entry => (T)(object)entry.Value,
-        _ when typeof(T) == typeof(Entry) => entry => (T)(object)entry,
-        _ => null,
-    };
+    private static string ReasonOf(Exception e) => e is JsonException json
+        ? $"The value is not JSON of type {typeof(T).Name}: {JsonMismatch.PositionOf(json)}."
+        : $"Reading the value as {typeof(T).Name} threw {e.GetType().Name}.";
+
+    private static T? Convert(in RowContent row, HistoryId history) =>
+        typeof(T) == typeof(string) ? (Utf8.IsValid(row.Value) ? (T)(object)Encoding.UTF8.GetString(row.Value) : default)
+        : typeof(T) == typeof(byte[]) ? (T)(object)row.Value.ToArray()
+        : typeof(T) == typeof(ReadOnlyMemory<byte>) ? (T)(object)new ReadOnlyMemory<byte>(row.Value.ToArray())
+        : (T)(object)EntryOf(row, history);
+
+    private static bool IsJson(TableOptions<T> options) => options is { Parse: null, ParseWithKey: null } && (options.JsonType is not null
+        || !(typeof(T) == typeof(string) || typeof(T) == typeof(byte[]) || typeof(T) == typeof(ReadOnlyMemory<byte>) || typeof(T) == typeof(Entry)));
 
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]
@@ -84,7 +101,3 @@ internal sealed class TableParser<T>(TableOptions<T> options)
         ? KeyspaceJsonExtensions.Web<T>()
         : throw new NotSupportedException($"This application cannot read JSON by reflection. Set JsonType for the table of {typeof(T).Name}.");
 }
-
-/// <summary>Why a table ignores a value.</summary>
-/// <param name="IsParsed">True if the value fits the type, and only the application's validation rejects it.</param>
-internal sealed record RowProblem(string Reason, bool IsParsed);

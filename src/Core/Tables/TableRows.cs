@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Unicode;
@@ -6,11 +7,14 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Core;
 
-/// <summary>Builds the states of a table from the changes of one watch. It waits for nothing. For one thread at a time.</summary>
-/// <param name="served">The state of an earlier watch, from which invalid keys keep their values during the load; null for none.</param>
+/// <summary>
+/// Builds the states of a table from one load and the changes after it. It waits for nothing. It throws
+/// <see cref="OutOfMemoryException"/> if the rows do not fit, and is of no use afterwards. For one thread at a time, except for
+/// <see cref="Prepare"/>.
+/// </summary>
+/// <param name="served">The state of an earlier load, from which invalid keys keep their values during this one; null for none.</param>
 /// <param name="onInvalid">Gets each invalid put, with the reason.</param>
-internal sealed class TableRows<T>(
-    TableParser<T> parser, TableState<T>? served, HeapGuard heap, Action<Change.Put, string> onInvalid)
+internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served, HeapGuard heap, Action<Change.Put, string> onInvalid)
 {
     private const int BytesOfRow = 64;
 
@@ -21,140 +25,215 @@ internal sealed class TableRows<T>(
     private const int MeasuredRows = 32;
     private const int MeasuredBytes = 16 << 10;
 
-    private readonly TableMapBuilder<T> _map = new(heap.Permits);
+    private readonly TableContent<T> _content = new(parser.Indexes, heap.Permits);
     private readonly ImmutableDictionary<Key, string>.Builder _invalid = ImmutableDictionary.CreateBuilder<Key, string>();
-    private TableState<T>? _served = served;
+    private volatile TableState<T>? _served = served;
+
+    /// <summary>The map from before the prefix deletes of the revision that is being applied; null if it has none.</summary>
+    private TableSlot<T>[][][]? _before;
 
     /// <summary>Null while there are changes that no state has.</summary>
-    private TableSlot<T>[][][]? _snapshot;
+    private TableState<T>? _state;
     private long _invalidBytes;
     private string _lastReason = "";
     private bool _hasParsed;
 
-    public long Bytes => _map.Bytes + _invalidBytes;
+    /// <summary>That of the rows' revisions.</summary>
+    public HistoryId History { get; init; }
+
+    /// <summary>True if the served state is of the same copy and history, so that a row with an old revision is the same in both.</summary>
+    public bool ContinuesServed { get; init; }
+
+    /// <inheritdoc cref="TableOptions{T}.MaxBytes"/>
+    public long MaxBytes { get; init; } = long.MaxValue;
+
+    public long Bytes => Map.Bytes + _invalidBytes;
 
     /// <summary>Says why the type does not fit the data at all; null if it may fit.</summary>
     public string? Mismatch => !_hasParsed && _invalid.Count >= ManyRows && _invalid.First() is var (key, reason)
         ? $"None of its {_invalid.Count} values can be read as {JsonShape.NameOf(typeof(T))}. For example, key '{key}': "
             + $"{reason} Correct the type or the data, or set a Prefix that selects the right keys."
-        : _map.Count >= ManyRows && parser.Census.FindNeverFilled(ManyRows) is { } property
-            ? $"None of its {_map.Count} values has the property {property}. Correct the data, or give that parameter a default value. "
+        : Map.Count >= ManyRows && parser.Census.FindNeverFilled(ManyRows) is { } property
+            ? $"None of its {Map.Count} values has the property {property}. Correct the data, or give that parameter a default value. "
                 + "If it is the key column, import with --keep-key-column."
             : null;
 
-    /// <summary>
-    /// Applies the changes of one revision, or one part of a load. Throws <see cref="OutOfMemoryException"/> if they do
-    /// not fit into the heap. This object is of no use afterwards.
-    /// </summary>
-    /// <param name="continuesServed">True if the changes are rows of the served state's keyspace, at its revision or a later one.</param>
-    public void Apply(IReadOnlyList<Change> changes, bool continuesServed = false)
-    {
-        // A transaction that replaces a prefix must not take the last valid value from a key that it puts again.
-        var before = changes.Any(change => change is Change.PrefixDeleted) ? _map.Snapshot() : null;
-        var (mark, received, count) = (Measure(), 0L, 0);
-        foreach (var change in changes)
-        {
-            _snapshot = null;
-            switch (change)
-            {
-                case Change.Put put:
-                    received += put.Entry.Length;
-                    Put(put, before, continuesServed);
-                    break;
-                case Change.Deleted(var key):
-                    Delete(key);
-                    break;
-                case Change.PrefixDeleted(var prefix):
-                    DeletePrefix(prefix);
-                    break;
-            }
+    private TableMapBuilder<T> Map => _content.Map;
 
-            if (++count % MeasuredRows == 0 || received >= MeasuredBytes || count == changes.Count)
-            {
-                // A value may keep the bytes that were received for it.
-                var now = Measure();
-                heap.AfterChange(now.Taken - mark.Taken + received, now.Stored - mark.Stored, _map.OwedBytes);
-                (mark, received) = (now, 0);
-            }
+    /// <inheritdoc cref="IFollowedRows.Prepare"/>
+    public Action Prepare(RowBlock page)
+    {
+        // Near the limit of the heap, each row is parsed just before it is measured.
+        if (!parser.IsThreadSafe || !heap.IsSpacious)
+        {
+            return () => Add(page, ahead: default, takenAhead: 0);
         }
+
+        var (allocated, census, count) = (GC.GetAllocatedBytesForCurrentThread(), new PropertyCensus(), page.Count);
+        var parsed = ArrayPool<ParsedRow>.Shared.Rent(count);
+        var reader = page.Read();
+        for (var i = 0; reader.Next(); i++)
+        {
+            parsed[i] = Parse(reader.Key, reader.Row, census, isOfPage: true);
+        }
+
+        allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
+        return () =>
+        {
+            parser.Census.Append(census);
+            Add(page, parsed.AsSpan(0, count), allocated);
+            parsed.AsSpan(0, count).Clear();
+            ArrayPool<ParsedRow>.Shared.Return(parsed);
+        };
     }
+
+    /// <inheritdoc cref="IFollowedRows.Apply"/>
+    public void Apply(RowBlock changes, bool endsRevision = true) => Add(changes, ahead: default, takenAhead: 0, endsRevision);
 
     /// <summary>States without a change between them have the same <see cref="TableState{T}.Segments"/>.</summary>
     public TableState<T> StateAt(LogPosition position)
     {
         _served = null;
         heap.OnPublished();
-        return new(_snapshot ??= _map.Snapshot(), _map.Count) { Position = position, InvalidKeys = _invalid.ToImmutable() };
+        return _state = new(_state?.Segments ?? Map.Snapshot(), Map.Count)
+        {
+            Position = position, InvalidKeys = _invalid.ToImmutable(), Indexes = _state?.Indexes ?? _content.SnapshotIndexes(),
+        };
     }
 
-    private (long Taken, long Stored) Measure() => (GC.GetAllocatedBytesForCurrentThread() + _map.OwedBytes, Bytes);
-
-    private void Put(Change.Put put, TableSlot<T>[][][]? before, bool continuesServed)
+    /// <param name="ahead">The rows of the block, if they are parsed already.</param>
+    /// <param name="takenAhead">The memory that they have taken.</param>
+    private void Add(RowBlock block, ReadOnlySpan<ParsedRow> ahead, long takenAhead, bool endsRevision = true)
     {
-        var (key, entry) = put;
-        var text = TextOf(key);
-        ForgetInvalid(key);
-
-        // An unchanged value is shared with the served state, so that a second load does not need its memory again.
-        if (continuesServed && entry.Revision <= _served?.Revision && text is not null
-            && !_served.Invalid.ContainsKey(key) && _served.TryGetValue(text, out var unchanged))
+        var (mark, measuredAt, count) = (Measure(), 0, block.Count);
+        var reader = block.Read();
+        mark.Taken -= takenAhead;
+        for (var i = 0; reader.Next(); i++)
         {
-            _map.Set(text, unchanged, BytesOf(key) + entry.Length);
-            return;
+            _state = null;
+            switch (reader.State)
+            {
+                case RowState.Found when ahead.IsEmpty:
+                    heap.BeforeValue(reader.Row.Value.Length);
+                    Put(reader.Key, reader.Row, Parse(reader.Key, reader.Row, parser.Census, block.IsPage));
+                    break;
+                case RowState.Found:
+                    Put(reader.Key, reader.Row, ahead[i]);
+                    break;
+                case RowState.PrefixDeleted:
+                    DeletePrefix(reader.Key);
+                    break;
+                default:
+                    Delete(reader.Key);
+                    break;
+            }
+
+            if (i + 1 == count || (ahead.IsEmpty && (i % MeasuredRows == MeasuredRows - 1 || reader.Offset - measuredAt >= MeasuredBytes)))
+            {
+                var now = Measure();
+                heap.AfterChange(now.Taken - mark.Taken, now.Stored - mark.Stored, Map.OwedBytes);
+                (mark, measuredAt) = (now, reader.Offset);
+            }
         }
 
-        heap.BeforeValue(entry.Length);
-        var problem = parser.TryParse(text, entry, out var value);
-        _hasParsed |= problem?.IsParsed != false;
-        if (problem is not { Reason: var reason })
+        if (endsRevision)
         {
-            _map.Set(text!, value!, BytesOf(key) + entry.Length);
+            _before = null;
+            ThrowIfTooLarge();
+        }
+    }
+
+    /// <summary>Not within a transaction, which may put its new rows before it deletes the old ones.</summary>
+    private void ThrowIfTooLarge()
+    {
+        if (Bytes > MaxBytes)
+        {
+            throw new TooManyBytesException();
+        }
+    }
+
+    private (long Taken, long Stored) Measure() => (GC.GetAllocatedBytesForCurrentThread() + Map.OwedBytes, Bytes);
+
+    private ParsedRow Parse(ReadOnlySpan<byte> key, in RowContent row, PropertyCensus census, bool isOfPage)
+    {
+        if (TextOf(key) is not { } text)
+        {
+            return new(default, "The key is not UTF-8.", IsChecked: false);
+        }
+
+        // An unchanged value is shared with the served state, so that a second load does not need its memory again.
+        var (hash, bytes) = (TableMap.HashOf(text), BytesOfRow + key.Length + row.Value.Length);
+        if (isOfPage && ContinuesServed && _served is { } earlier && row.Revision <= earlier.Revision
+            && (earlier.Invalid.Count == 0 || !earlier.Invalid.ContainsKey(Key.From(key))) && earlier.TryGetValue(text, out var unchanged))
+        {
+            return new(new(text, unchanged, hash, bytes), null, IsChecked: true);
+        }
+
+        var problem = parser.TryParse(text, row, History, census, out var value);
+        return new(new(text, value!, hash, bytes), problem, IsChecked: false);
+    }
+
+    private void Put(ReadOnlySpan<byte> key, in RowContent row, in ParsedRow parsed)
+    {
+        ForgetInvalid(key);
+        var text = parsed.Slot.Key;
+        _hasParsed |= parsed.Problem is null;
+        if ((parsed.Problem ?? (parsed.IsChecked ? null : parser.Check(text!, parsed.Slot.Value))) is not { } reason)
+        {
+            _content.Set(parsed.Slot);
             return;
         }
 
         // Most invalid rows have the same reason, and share its text.
-        _invalid[key] = _lastReason = reason == _lastReason ? _lastReason : reason;
-        _invalidBytes += BytesOf(key);
+        var put = new Change.Put(Key.From(key), TableParser<T>.EntryOf(row, History));
+        _invalid[put.Key] = _lastReason = reason == _lastReason ? _lastReason : reason;
+        _invalidBytes += BytesOfRow + key.Length;
         onInvalid(put, reason);
-        if (text is not null && (_served?.Segments ?? before) is { } earlier && _map.Find(text).Key is null
+        if (text is not null && (_served?.Segments ?? _before) is { } earlier && Map.Find(text).Key is null
             && TableMap.Find(earlier, text) is { Key: not null } last)
         {
-            _map.Set(last.Key, last.Value, last.Bytes);
+            _content.Set(last);
         }
     }
 
-    private void Delete(Key key)
+    private void Delete(ReadOnlySpan<byte> key)
     {
         ForgetInvalid(key);
         if (TextOf(key) is { } text)
         {
-            _map.Remove(text);
+            _content.Remove(text);
         }
     }
 
-    private void DeletePrefix(Key prefix)
+    private void DeletePrefix(ReadOnlySpan<byte> prefix)
     {
-        _invalid.Keys.Where(key => key.Span.StartsWith(prefix.Span)).ToList().ForEach(ForgetInvalid);
-        if (TextOf(prefix) is { } text)
+        // A transaction that replaces a prefix must not take the last valid value from a key that it puts again.
+        _before ??= Map.Snapshot();
+        foreach (var key in _invalid.Count == 0 ? [] : _invalid.Keys.ToArray())
         {
-            _map.RemoveWhere(key => key.StartsWith(text, StringComparison.Ordinal));
+            if (key.Span.StartsWith(prefix))
+            {
+                ForgetInvalid(key.Span);
+            }
         }
-        else
-        {
-            // A prefix may end inside a character.
-            _map.RemoveWhere(key => Encoding.UTF8.GetBytes(key).AsSpan().StartsWith(prefix.Span));
-        }
+
+        _content.RemovePrefix(prefix);
     }
 
-    private void ForgetInvalid(Key key)
+    private void ForgetInvalid(ReadOnlySpan<byte> key)
     {
-        if (_invalid.Count > 0 && _invalid.Remove(key))
+        if (_invalid.Count > 0 && _invalid.Remove(Key.From(key)))
         {
-            _invalidBytes -= BytesOf(key);
+            _invalidBytes -= BytesOfRow + key.Length;
         }
     }
 
-    private static int BytesOf(Key key) => BytesOfRow + key.Span.Length;
+    private static string? TextOf(ReadOnlySpan<byte> key) => Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : null;
 
-    private static string? TextOf(Key key) => Utf8.IsValid(key.Span) ? Encoding.UTF8.GetString(key.Span) : null;
+    /// <param name="Problem">Why the row does not fit the type, or null.</param>
+    /// <param name="IsChecked">True if the application has accepted the value before.</param>
+    private readonly record struct ParsedRow(TableSlot<T> Slot, string? Problem, bool IsChecked);
 }
+
+/// <summary>The keys of a table exceed its <see cref="TableOptions{T}.MaxBytes"/>. A follower treats that like a full heap.</summary>
+internal sealed class TooManyBytesException : OutOfMemoryException;

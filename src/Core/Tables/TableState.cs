@@ -16,6 +16,9 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 {
     private Dictionary<Key, string>? _invalidKeys;
 
+    /// <summary>Of a state that no table has built, such as that of a fake.</summary>
+    private ImmutableDictionary<TableIndex<T>, object>? _builtIndexes;
+
     /// <summary>Creates a state for a fake of <see cref="ITable{T}"/>.</summary>
     public TableState(IEnumerable<KeyValuePair<string, T>> rows)
     {
@@ -57,6 +60,9 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 
     internal TableSlot<T>[][][] Segments { get; }
 
+    /// <summary>Null unless a table has built this state.</summary>
+    internal (TableIndex<T> Index, object Rows)[]? Indexes { get; init; }
+
     /// <inheritdoc/>
     public T this[string key] => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"The table has no key '{key}'.");
 
@@ -80,6 +86,39 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
     /// <summary>Returns the value of a key, or the default of <typeparamref name="T"/> if the table lacks the key.</summary>
     public T? GetValueOrDefault(ReadOnlySpan<char> key) => TableMap.Find(Segments, key).Value;
 
+    /// <summary>Returns the rows of this state that have a key in an index, in no particular order. It takes no lock and allocates nothing.</summary>
+    /// <exception cref="InvalidOperationException">The index is not among the table's <see cref="TableOptions{T}.Indexes"/>.</exception>
+    public IReadOnlyCollection<KeyValuePair<string, T>> Find<TKey>(TableIndex<T, TKey> index, TKey? key)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(index);
+        var rows = Indexes is null ? Build(index) : null;
+        foreach (var one in Indexes ?? [])
+        {
+            rows = one.Index == index ? one.Rows : rows;
+        }
+
+        return rows is null
+            ? throw new InvalidOperationException(
+                $"The table does not keep this index. Keep the index of {typeof(T).Name} in a static field, and add that to the table's option Indexes.")
+            : key is null ? [] : IndexBuilder<T, TKey>.Find(rows, key);
+    }
+
+    private object Build(TableIndex<T> index)
+    {
+        Interlocked.CompareExchange(ref _builtIndexes, ImmutableDictionary<TableIndex<T>, object>.Empty, null);
+        return ImmutableInterlocked.GetOrAdd(ref _builtIndexes, index, static (wanted, state) =>
+        {
+            var builder = wanted.NewBuilder();
+            foreach (var row in TableMap.RowsOf(state.Segments))
+            {
+                builder.Add(row);
+            }
+
+            return builder.Snapshot();
+        }, this);
+    }
+
     /// <inheritdoc/>
     public IEnumerator<KeyValuePair<string, T>> GetEnumerator() =>
         TableMap.RowsOf(Segments).Select(row => KeyValuePair.Create(row.Key!, row.Value)).GetEnumerator();
@@ -91,5 +130,5 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 
     /// <summary>The same keys at another revision.</summary>
     internal TableState<T> At(Revision revision) =>
-        new(Segments, Count) { Position = Position with { Revision = revision }, InvalidKeys = Invalid };
+        new(Segments, Count) { Position = Position with { Revision = revision }, InvalidKeys = Invalid, Indexes = Indexes };
 }

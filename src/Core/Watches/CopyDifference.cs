@@ -7,10 +7,12 @@ namespace Quicksilver.Core;
 /// Finds the changes that turn what a watch has delivered of one copy into another copy, for one move. It relies on no phase of a rollout.
 /// Invariant: every value in the result is of the new copy. The old one may have a change that this region must not see.
 /// </summary>
-/// <param name="watch">A pinned one, for its requests.</param>
-internal sealed class CopyDifference(
-    KeyspaceWatch watch, KeyspaceClient keyspace, bool withLargeValues, long maxBytes, CancellationToken cancellation)
+/// <param name="watch">Pinned requests.</param>
+internal sealed class CopyDifference(WatchRequests watch, bool withLargeValues, long maxBytes, CancellationToken cancellation)
 {
+    /// <summary>The limit for a move in an application. A node has thousands of watches, and permits less.</summary>
+    public const long MaxBytesInApplication = 256L << 20;
+
     /// <summary>What a change takes beside its key and value.</summary>
     private const int OverheadBytes = 64;
 
@@ -30,12 +32,17 @@ internal sealed class CopyDifference(
     private bool HasFailed => _isRefused || IsTooLarge;
 
     /// <summary>Null if the new copy cannot be read, or the event would be too large.</summary>
-    /// <param name="everything">Prefixes that cover all keys of the consumer, to replace them if the old copy cannot be read.</param>
-    public async Task<WatchEvent?> FindAsync(WatchMoved move, List<Key> everything)
+    /// <param name="everything">Prefixes that cover all keys of the consumer, to replace them if the old copy cannot be read; or null.</param>
+    public async Task<WatchEvent?> FindAsync(WatchMoved move, List<Key>? everything)
     {
         _reached = move.To.Position;
         if (!await TryCompareAsync(move.Cursor, move.To).ConfigureAwait(false))
         {
+            if (everything is null)
+            {
+                return null;
+            }
+
             (_bytes, _isRefused) = (0, false);
             _changes.Clear();
             _deletedPrefixes.Clear();
@@ -135,7 +142,7 @@ internal sealed class CopyDifference(
             }
 
             next = page.Cursor;
-            foreach (var row in keyspace.ToPuts(page))
+            foreach (var row in watch.Keyspace.ToPuts(page))
             {
                 yield return (Change.Put)row;
             }
@@ -151,7 +158,7 @@ internal sealed class CopyDifference(
             if (Accept(answer, answer.To))
             {
                 watch.Unpack(answer, cursor).SelectMany(changed => changed.Changes).ToList().ForEach(take);
-                wait = answer.To.Revision > cursor.Position.Revision ? TimeSpan.Zero : KeyspaceWatch.LagWait;
+                wait = answer.To.Revision > cursor.Position.Revision ? TimeSpan.Zero : WatchRequests.LagWait;
                 cursor = cursor with { Position = answer.To };
             }
         }

@@ -86,19 +86,12 @@ internal sealed class ReceivedChanges(LogPosition start)
 
     private static Payload Skip(Payload changes, Revision upTo)
     {
-        var reader = new ByteReader(changes.Span);
-        var left = reader.Remaining;
-        while (left > 0 && reader.ReadVarint() <= upTo.Value)
+        var rest = changes.Memory;
+        for (var next = rest; !rest.IsEmpty && new ByteReader(rest.Span).ReadVarint() <= upTo.Value; rest = next)
         {
-            for (var count = reader.ReadCount(int.MaxValue, "the number of changes"); count > 0; count--)
-            {
-                ReadBlocks.ReadKey(ref reader);
-                ReadBlocks.ReadChange(ref reader, out _);
-            }
-
-            left = reader.Remaining;
+            RowBlock.TryTakeRevision(ref next, out _, out _);
         }
 
-        return new(changes.Memory[^left..]);
+        return new(rest);
     }
 }

@@ -11,15 +11,12 @@ namespace Quicksilver.Core;
 /// </summary>
 internal sealed class RingWatch(KeyspaceClient keyspace, QuicksilverClient client, WatchOptions options)
 {
-    /// <summary>Of the event of a move in an application. A node has thousands of watches, and permits less.</summary>
-    private const long MaxMoveBytes = 256L << 20;
-
     /// <summary>A move fails if the new copy is replaced in turn.</summary>
     private const int MaxAttempts = 3;
 
     public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        var (watch, reports) = (new KeyspaceWatch(keyspace.Name, keyspace, client, options), keyspace.Reports);
+        var (watch, reports) = (new KeyspaceWatch(keyspace, options), keyspace.Reports);
 
         // With which bytes the consumer's keys can start. That is known only if it has all of them from this watch.
         var firstBytes = new BitArray(256, !options.WithInitialState);
@@ -46,7 +43,7 @@ internal sealed class RingWatch(KeyspaceClient keyspace, QuicksilverClient clien
                     yield break;
                 }
 
-                var everything = PrefixesOf(watch, firstBytes);
+                var everything = PrefixesOf(watch.Requests, firstBytes);
                 if (moved.Cursor == default)
                 {
                     // The consumer does not use an incomplete load, so that can start again.
@@ -59,9 +56,8 @@ internal sealed class RingWatch(KeyspaceClient keyspace, QuicksilverClient clien
                     continue;
                 }
 
-                var pinned = new KeyspaceWatch(keyspace.Name, keyspace, client, options) { IsPinned = true };
-                var maxBytes = client.MaxReadBytes == long.MaxValue ? MaxMoveBytes : Limits.MaxBatchBytes;
-                var difference = new CopyDifference(pinned, keyspace, options.WithLargeValues, maxBytes, cancellation);
+                var maxBytes = client.MaxReadBytes == long.MaxValue ? CopyDifference.MaxBytesInApplication : Limits.MaxBatchBytes;
+                var difference = new CopyDifference(watch.Requests with { IsPinned = true }, options.WithLargeValues, maxBytes, cancellation);
                 var move = await difference.FindAsync(moved, everything).ConfigureAwait(false);
                 if (move is not null)
                 {
@@ -100,7 +96,7 @@ internal sealed class RingWatch(KeyspaceClient keyspace, QuicksilverClient clien
     }
 
     /// <summary>They cover all keys of the consumer. None is empty: no writer can delete that prefix, so no consumer expects it.</summary>
-    private static List<Key> PrefixesOf(KeyspaceWatch watch, BitArray firstBytes) => watch.Prefixes[0].IsEmpty
+    private static List<Key> PrefixesOf(WatchRequests watch, BitArray firstBytes) => watch.Prefixes[0].IsEmpty
         ? [.. Enumerable.Range(0, firstBytes.Length).Where(firstBytes.Get).Select(first => Key.From([(byte)first]))]
         : [.. watch.Prefixes.All.ToArray().Select(prefix => Key.From(prefix.Span))];
 }

@@ -52,11 +52,6 @@ public sealed record WatchOptions
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
     public Action<string?>? Stale { get; init; }
 
-    /// <summary>
-    /// True for the watch of a live table. It starts with what its region has, asks two nodes, and sets <see cref="WatchEvent.HasMore"/>.
-    /// </summary>
-    internal bool IsOfTable { get; init; }
-
     /// <summary>True for a watch that keeps no copy of the keys, and so need not wait for an unfinished load.</summary>
     internal bool PassesLoads { get; init; }
 
@@ -97,9 +92,6 @@ public abstract record WatchEvent([property: Id(0)] WatchCursor Cursor)
     /// <summary>True for the first event in another copy of a staged keyspace.</summary>
     [field: NonSerialized] internal bool IsMove { get; init; }
 
-    /// <summary>True if the next event has arrived already.</summary>
-    [field: NonSerialized] internal bool HasMore { get; init; }
-
     /// <summary>
     /// A part of the initial state: rows as puts, and then the changes that were made while the rows were read. Apply all in order to an empty map, and do
     /// not use it before <see cref="Loaded"/>.
@@ -108,9 +100,6 @@ public abstract record WatchEvent([property: Id(0)] WatchCursor Cursor)
     [JsonConverter(typeof(ClientJsonConverter))]
     public sealed record Loading([property: Id(0)] IReadOnlyList<Change> Changes) : WatchEvent(default(WatchCursor))
     {
-        /// <summary>For a table, the keyspace and position at which a page of rows was read. Otherwise the default.</summary>
-        [field: NonSerialized] internal WatchCursor ReadAt { get; init; }
-
         /// <inheritdoc/>
         public override string ToString() => $"Loading {{ Changes = {ListText.Of(Changes)} }}";
     }

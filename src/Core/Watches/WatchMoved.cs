@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Core;
 
-/// <summary>The last event of a <see cref="KeyspaceWatch"/> whose name stands for another copy. Consumers never get it.</summary>
+/// <summary>Says that the name of a watch or follower stands for another copy. Applications never get it.</summary>
 /// <param name="To">That copy, at a position at which it is served and therefore complete.</param>
 internal sealed record WatchMoved(WatchCursor Cursor, WatchCursor To) : WatchEvent(Cursor)
 {

@@ -34,6 +34,8 @@ internal sealed record NodeContext(
 
     internal KeyspaceCounter Sizes => field ?? Interlocked.CompareExchange(ref field, new(Time), null) ?? field;
 
+    internal SharedPages Pages => field ?? Interlocked.CompareExchange(ref field, new(SharedPages.DefaultMaxBytes, Time), null) ?? field;
+
     internal NodeRings Rings => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
     /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>

@@ -28,7 +28,7 @@ public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
         using var app = new App($"Endpoint=https://{proxy.Address};Credentials={node.PathOf("web.key")}", "shop", options => options.Time = clock);
 
         // The node rejects a token by this clock, which shows that a new one was made.
-        (clock.Error, clock.Passed) = (TimeSpan.FromHours(-1), KeyspaceFollower.StreamLife);
+        (clock.Error, clock.Passed) = (TimeSpan.FromHours(-1), KeyspaceSource.StreamLife);
         await node.PutAsync("shop", ("k", "2"));
         await app.IsAsync(HealthStatus.Degraded, "401");
         clock.Error = default;

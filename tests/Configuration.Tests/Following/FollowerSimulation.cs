@@ -146,7 +146,7 @@ internal sealed class FollowerSimulation : IDisposable
             if (!isOpen)
             {
                 Machine.OnOpened(tokenLife: null);
-                (isOpen, deadline) = (true, _driverTime + KeyspaceFollower.SilenceLimit);
+                (isOpen, deadline) = (true, _driverTime + KeyspaceSource.SilenceLimit);
                 history = request.IsLoad ? node.At.History : HubPosition.Parse(request.Cursor).History;
             }
 
@@ -165,7 +165,7 @@ internal sealed class FollowerSimulation : IDisposable
             }
 
             pulseAt = _driverTime + _pulsePeriod;
-            deadline = Machine.RestartsSilence ? _driverTime + KeyspaceFollower.SilenceLimit : deadline;
+            deadline = Machine.RestartsSilence ? _driverTime + KeyspaceSource.SilenceLimit : deadline;
             yield return Latency();
         }
         while (Machine.Continues(_driverTime - begun));

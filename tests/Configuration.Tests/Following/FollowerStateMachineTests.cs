@@ -184,7 +184,7 @@ public sealed class FollowerStateMachineTests : IDisposable
     {
         FollowSecondEndpoint();
         _follower.Plan.Name.IsReplaced = isRingGone;
-        Assert.False(Machine.Continues(KeyspaceFollower.StreamLife));
+        Assert.False(Machine.Continues(KeyspaceSource.StreamLife));
         Assert.Equal(expected, Next(isSecondLost, ahead));
     }
 

@@ -250,7 +250,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await using var client = _cluster.Connect("hub");
 
         // Each change also keeps the stream from its limit of silence.
-        for (var step = 0; step < 2 * KeyspaceFollower.StreamLife / TimeSpan.FromSeconds(30); step++)
+        for (var step = 0; step < 2 * KeyspaceSource.StreamLife / TimeSpan.FromSeconds(30); step++)
         {
             await client.Keyspace(_keyspace).PutAsync("step", $"{step}", cancellation: Stop);
             var began = _time.GetTimestamp();
@@ -278,7 +278,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await QsAsync($"readers {_keyspace} --wait 60s");
     }
 
-    private static KeyspaceFollower FollowerOf(App app) => HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single();
+    private static KeyspaceSource FollowerOf(App app) => HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single();
 
     private string UrlOf(string node) => $"http://127.0.0.1:{_cluster.HttpPort(node)}";
 

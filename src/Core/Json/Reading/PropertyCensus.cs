@@ -26,6 +26,22 @@ internal sealed class PropertyCensus
         return _last;
     }
 
+    /// <summary>Adds the census of rows that were read on another thread, and that follow the rows of this one.</summary>
+    public void Append(PropertyCensus later)
+    {
+        foreach (var (shape, tally) in later._tallies)
+        {
+            if (!_tallies.TryGetValue(shape, out var own))
+            {
+                _tallies[shape] = own = new(shape);
+            }
+
+            own.Append(tally, _row.Number);
+        }
+
+        _row = (_row.Number + later._row.Number, later._row.Key);
+    }
+
     /// <summary>Names a needed property that none of so many rows has filled; null if there is none.</summary>
     public string? FindNeverFilled(int rows) => _tallies.Values.Select(tally => tally.FindNeverFilled(rows)).FirstOrDefault(name => name is not null);
 

@@ -37,6 +37,30 @@ internal sealed class PropertyTally(ObjectShape shape)
         }
     }
 
+    /// <param name="rowsBefore">The number that the rows of the later tally have in front of them.</param>
+    public void Append(PropertyTally later, long rowsBefore)
+    {
+        void Join(Use? own, Use other)
+        {
+            if (own is not null && other.Count > 0)
+            {
+                (own.Last, own.Count) = ((other.Last.Number + rowsBefore, other.Last.Key), own.Count + other.Count);
+            }
+        }
+
+        for (var i = 0; i < _filled.Length; i++)
+        {
+            Join(_filled[i], later._filled[i]);
+        }
+
+        foreach (var (name, use) in later._unread)
+        {
+            Join(FindUnread(new(name)), use);
+        }
+
+        (_rows, _objects, _row) = (_rows + later._rows, _objects + later._objects, (later._row.Number + rowsBefore, later._row.Key));
+    }
+
     /// <summary>A bool is left out, because writers that omit false may never write it.</summary>
     public string? FindNeverFilled(int rows) => shape.Properties
         .Where(property => _rows >= rows && property.IsNeeded && property.Type != typeof(bool) && _filled[property.Offset].Count == 0)

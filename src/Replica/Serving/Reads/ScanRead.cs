@@ -66,17 +66,19 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
         }
 
         var shown = access.ShownByScan(view, Requirement.OnBehalf, keyspace);
-        if (request.Cursor.Length == 0)
-        {
-            return StateReader.Scan(node, view, keyspace, request, default, stubs, shown);
-        }
-
-        if (!ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after, out var seen))
+        ReadOnlySpan<byte> after = default;
+        ScanSeen seen = default;
+        if (request.Cursor.Length > 0 && !ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out after, out seen))
         {
             return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), ForeignCursor);
         }
 
-        if (request.AcceptsMixedPages || view.FindKeyspace(keyspace) is null
+        if (shown is null && SharedPageRead.Suits(request) && view.FindKeyspace(keyspace) is { } state)
+        {
+            return new SharedPageRead(node, access, view, state, request).Read(after, stubs);
+        }
+
+        if (request.Cursor.Length == 0 || request.AcceptsMixedPages || view.FindKeyspace(keyspace) is null
             || ScanContinuation.Fits(view, keyspace, after, request.Flags.HasFlag(ScanFlags.Reverse), seen))
         {
             return StateReader.Scan(node, view, keyspace, request, after, stubs, shown);
