@@ -65,8 +65,8 @@ public sealed class TableCatchUpTests(SharedCluster shared)
         await using var writer = cluster.Connect("hub");
         await using var client = TableScenario.ClientAt(cluster.UrlOf("eu-1"), cluster.UrlOf("eu"));
         await using var table = await OpenAsync(client, "rows");
-        await Eventually.TrueAsync(() => client.ForTables.HasSecondNode, "a second node", Stop);
-        var first = client.ForTables.Connection!.Hello.Node;
+        await Eventually.TrueAsync(() => client.Readers.HasSecondNode, "a second node", Stop);
+        var first = client.Readers.Client.Connection!.Hello.Node;
         await cluster.RunAsync($"replication pause --node {first} --for 10m");
         await CatchUpAsync(table, writer, "rows");
 

@@ -41,7 +41,7 @@ public sealed class TableHistoryTests
         var states = new ConcurrentQueue<TableState<int>>();
         using var log = new LogLines();
         using var ended = new CancellationTokenSource();
-        var following = new TableFollower<int>(client.ForTables.Keyspace("rows"), new(), states.Enqueue, TimeProvider.System, log).RunAsync(ended.Token);
+        var following = new TableReader<int>(client.Readers, keys.Name, new(), (state, _, _) => states.Enqueue(state), log).RunAsync(ended.Token);
 
         Func<Task>[] faults = [() => LoseAsync("eu"), () => LoseAsync("eu-1"), RestoreAsync, TruncateAsync];
         random.Shuffle(faults);

@@ -66,7 +66,7 @@ public sealed class StaleRegionTests
         await cluster.LevelAsync("eu-1", Stop);
         await using var client = TableScenario.ClientAt([.. new[] { "eu-1", "eu", "us" }.Select(node => isOverHttp ? cluster.UrlOf(node) : cluster.Gateway(node))]);
         await using var table = await client.OpenAsync("rows");
-        await Eventually.TrueAsync(() => client.ForTables is { HasSecondNode: true, Connection.Hello.Node.Value: "eu-1" }, "two nodes", Stop);
+        await Eventually.TrueAsync(() => client.Readers is { HasSecondNode: true, Client.Connection.Hello.Node.Value: "eu-1" }, "two nodes", Stop);
 
         Assert.Equal(0, (await cluster.QsAsync("eu-1", "replication", "pause", "--node", "eu-1")).ExitCode);
         await cluster.RunAsync("put rows a 2");
