@@ -101,7 +101,8 @@ internal sealed class FollowerStateMachine(Random random)
             return BeginStep.Load;
         }
 
-        _unpublished = PublicationKind.Load;
+        // This node may be behind the pages of a load that is not repaired yet.
+        (_due, _unpublished) = (Max(_due, _wholeAt), PublicationKind.Load);
         return BeginStep.Resume;
     }
 
