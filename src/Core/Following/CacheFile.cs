@@ -104,9 +104,11 @@ internal sealed partial class CacheFile(string path, string selection, string[] 
             _pending = content;
             if (!_isScheduled && !_isDisposed)
             {
+                // The timer is stored before it is set, because a fake clock runs it at once, and a failed write offers again.
                 _isScheduled = true;
-                _timer?.Change(_pause, Timeout.InfiniteTimeSpan);
-                _timer ??= time.CreateTimer(_ => Flush(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+                var pause = _timer is null ? TimeSpan.Zero : _pause;
+                _timer ??= time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _timer.Change(pause, Timeout.InfiniteTimeSpan);
             }
         }
     }
