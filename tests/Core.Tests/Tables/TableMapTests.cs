@@ -16,7 +16,7 @@ public sealed class TableMapTests
 
         Assert.Equal((7, -1), (TableMap.Find(before, "7").Value, TableMap.Find(after, "7").Value));
         var copied = after.SelectMany(group => group).Except(before.SelectMany(group => group));
-        Assert.InRange(TableMap.RowsOf(copied).Count(), 1, 200);
+        Assert.InRange(TableMap.RowsOf<int>([[.. copied]]).Count(), 1, 200);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class TableMapTests
                 expected.Remove("0000");
                 break;
             case "remove many":
-                map.RemoveWhere(key => key.EndsWith('0'));
+                expected.Keys.Where(key => key.EndsWith('0')).ToList().ForEach(key => map.Remove(key));
                 expected = expected.Where(row => !row.Key.EndsWith('0')).ToDictionary();
                 break;
         }

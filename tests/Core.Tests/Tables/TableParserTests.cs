@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Serialization;
 using Quicksilver.Client;
-using Quicksilver.Model;
 
 namespace Quicksilver.Core.Tests;
 
@@ -13,11 +12,11 @@ public sealed partial class TableParserTests
     [InlineData("""{"Origin":"a"}""")]
     public void A_generated_context_reads_what_reflection_reads(string json)
     {
-        var entry = new Entry(Encoding.UTF8.GetBytes(json), default, new Revision(1));
+        var row = new RowContent(new(1), default, default, Encoding.UTF8.GetBytes(json));
         TableOptions<Tenant>[] forms = [new(), new() { JsonType = PlainJson.Default.Tenant }];
         foreach (var options in forms)
         {
-            Assert.Null(new TableParser<Tenant>(options).TryParse("shop", entry, out var tenant));
+            Assert.Null(new TableParser<Tenant>(options).TryParse("shop", row, default, new(), out var tenant));
             Assert.Equal("a", tenant?.Origin);
         }
     }

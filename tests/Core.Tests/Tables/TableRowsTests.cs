@@ -3,6 +3,7 @@ using System.Text;
 using CsCheck;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using static Quicksilver.Core.Tests.TestRows;
 
 namespace Quicksilver.Core.Tests;
 
@@ -64,6 +65,4 @@ public sealed class TableRowsTests
         < 100 => new Change.Deleted($"ä{random.Next(2_000)}"),
         _ => Put($"ä{random.Next(2_000)}", $"{value}"),
     };
-
-    private static Change.Put Put(Key key, string value) => new(key, new(Encoding.UTF8.GetBytes(value), default, default));
 }
