@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Model;
 
 namespace Quicksilver.Core;
@@ -78,6 +79,7 @@ internal static class ReadBlocks
         return count == 0 ? throw reader.Malformed("the read asks for no key") : count;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> ReadKey(scoped ref ByteReader reader)
     {
         var key = reader.ReadBytes(Limits.MaxKeyBytes, "the key's length");
@@ -141,6 +143,7 @@ internal static class ReadBlocks
 
     /// <summary>Reads the next row of a scan. The spans live as long as the source.</summary>
     /// <param name="isWhole">As for <see cref="ReadChange"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> ReadScanned(scoped ref ByteReader reader, out RowContent row, bool isWhole = false)
     {
         var key = ReadKey(ref reader);
@@ -148,6 +151,7 @@ internal static class ReadBlocks
         return key;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static RowContent ReadContent(scoped ref ByteReader reader, bool isWhole = false)
     {
         var (revision, expiresAt) = (new Revision(reader.ReadVarint()), new LogTime(reader.ReadVarint()));
@@ -158,9 +162,12 @@ internal static class ReadBlocks
             return new(revision, expiresAt, metadata, reader.Take((int)length));
         }
 
-        var row = new RowContent(revision, expiresAt, metadata, reader.Take(ValueReference.SizeBytes), isReference: true);
-        return row.Reference.LengthBytes == length ? row : throw reader.Malformed($"a value of {length} bytes refers to one of {row.Reference.LengthBytes}");
+        return WithLength(new(revision, expiresAt, metadata, reader.Take(ValueReference.SizeBytes), isReference: true), length, reader);
     }
+
+    private static RowContent WithLength(RowContent row, long length, scoped ByteReader reader) => row.Reference.LengthBytes == length
+        ? row
+        : throw reader.Malformed($"a value of {length} bytes refers to one of {row.Reference.LengthBytes}");
 }
 
 /// <summary>What an answer says of a row that is there, where it lies.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -33,6 +34,7 @@ internal readonly record struct RowBlock(ReadOnlyMemory<byte> Bytes, bool IsPage
     }
 
     /// <summary>The block at the start of a node's bytes. It is whole if it has no reference.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static RowBlock FirstOf(ReadOnlyMemory<byte> bytes, bool isPage)
     {
         var rows = new RowBlock(bytes, isPage, IsWhole: false).Read();
@@ -83,6 +85,10 @@ internal readonly record struct RowBlock(ReadOnlyMemory<byte> Bytes, bool IsPage
 }
 
 /// <summary>Reads the rows of a <see cref="RowBlock"/>. Its spans live as long as the block's bytes.</summary>
+/// <remarks>
+/// The methods that run for each row of a load are optimized at once. A load is part of an application's start, during which the runtime
+/// postpones that.
+/// </remarks>
 internal ref struct RowReader
 {
     private readonly bool _isPage;
@@ -108,6 +114,7 @@ internal ref struct RowReader
     /// <summary>Where the next row starts.</summary>
     public readonly int Offset => _reader.Offset;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Next()
     {
         if (_left == 0)

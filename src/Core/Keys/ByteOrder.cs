@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Quicksilver.Core;
 
 /// <summary>The order of UTF-8 bytes, in which surrogate pairs come after all other characters.</summary>
@@ -5,6 +7,7 @@ internal sealed class ByteOrder : IComparer<string>
 {
     public static readonly ByteOrder Instance = new();
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int Compare(string? x, string? y)
     {
         var same = x.AsSpan().CommonPrefixLength(y);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Quicksilver.Core;
 
 /// <summary>
@@ -16,6 +18,7 @@ internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
     private string _last = "";
 
     /// <summary>The map has got a key that it did not have.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(string key, uint hash)
     {
         // The keys of a load ascend, so they need no search, and fill each range.

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Quicksilver.Client;
@@ -21,6 +22,7 @@ internal sealed class TableContent<T>
     /// <summary>Only for reading.</summary>
     public TableMapBuilder<T> Map { get; }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Set(in TableSlot<T> row)
     {
         var replaced = Map.Set(row);

@@ -94,6 +94,7 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     public TableSlot<T> Set(string key, T value, int bytes) => Set(new(key, value, TableMap.HashOf(key), bytes));
 
     /// <inheritdoc cref="Set(string, T, int)"/>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public TableSlot<T> Set(in TableSlot<T> row)
     {
         var (key, hash) = (row.Key!, row.Hash);
@@ -220,6 +221,7 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
 
     private delegate ReadOnlySpan<TableSlot<T>> SlotsOf<in TPart>(TPart part);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Rebuild<TPart>(IEnumerable<TPart> parts, SlotsOf<TPart> slotsOf)
     {
         var segments = _segments.Length;
@@ -252,6 +254,7 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     private static TableSlot<T>[] NewSegment(int rows) => new TableSlot<T>[(11 * rows / 4) + 1];
 
     /// <summary>Adds a row that the segment does not have.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Place(TableSlot<T>[] segment, in TableSlot<T> row)
     {
         if (row.Key is null)

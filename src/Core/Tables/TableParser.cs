@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -28,9 +29,10 @@ internal sealed class TableParser<T>(TableOptions<T> options)
     public IList<TableIndex<T>> Indexes => options.Indexes;
 
     public static Entry EntryOf(in RowContent row, HistoryId history) =>
-        new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = KeyspaceClient.ToTime(row.ExpiresAt), History = history };
+        new(row.Stored.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = KeyspaceClient.ToTime(row.ExpiresAt), History = history };
 
     /// <summary>Returns why the row does not fit the type, or null.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public string? TryParse(string key, in RowContent row, HistoryId history, PropertyCensus census, out T? value)
     {
         value = default;
@@ -43,7 +45,7 @@ internal sealed class TableParser<T>(TableOptions<T> options)
             else
             {
                 census.BeginRow(key);
-                if (_json.TryRead(row.Value, out value, census) is { } error)
+                if (_json.TryRead(row.Stored, out value, census) is { } error)
                 {
                     return $"The value {error.Message}";
                 }
@@ -58,6 +60,7 @@ internal sealed class TableParser<T>(TableOptions<T> options)
     }
 
     /// <summary>Returns why the application rejects a parsed value, or null.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public string? Check(string key, T value)
     {
         if (!_hasChecks)
@@ -86,10 +89,11 @@ internal sealed class TableParser<T>(TableOptions<T> options)
         ? $"The value is not JSON of type {typeof(T).Name}: {JsonMismatch.PositionOf(json)}."
         : $"Reading the value as {typeof(T).Name} threw {e.GetType().Name}.";
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static T? Convert(in RowContent row, HistoryId history) =>
-        typeof(T) == typeof(string) ? (Utf8.IsValid(row.Value) ? (T)(object)Encoding.UTF8.GetString(row.Value) : default)
-        : typeof(T) == typeof(byte[]) ? (T)(object)row.Value.ToArray()
-        : typeof(T) == typeof(ReadOnlyMemory<byte>) ? (T)(object)new ReadOnlyMemory<byte>(row.Value.ToArray())
+        typeof(T) == typeof(string) ? (Utf8.IsValid(row.Stored) ? (T)(object)Encoding.UTF8.GetString(row.Stored) : default)
+        : typeof(T) == typeof(byte[]) ? (T)(object)row.Stored.ToArray()
+        : typeof(T) == typeof(ReadOnlyMemory<byte>) ? (T)(object)new ReadOnlyMemory<byte>(row.Stored.ToArray())
         : (T)(object)EntryOf(row, history);
 
     private static bool IsJson(TableOptions<T> options) => options is { Parse: null, ParseWithKey: null } && (options.JsonType is not null

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Quicksilver.Client;
@@ -61,6 +62,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     private TableMapBuilder<T> Map => _content.Map;
 
     /// <inheritdoc cref="IFollowedRows.Prepare"/>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public Action Prepare(RowBlock page)
     {
         // Near the limit of the heap, each row is parsed just before it is measured.
@@ -103,6 +105,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
 
     /// <param name="ahead">The rows of the block, if they are parsed already.</param>
     /// <param name="takenAhead">The memory that they have taken.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Add(RowBlock block, ReadOnlySpan<ParsedRow> ahead, long takenAhead, bool endsRevision = true)
     {
         var (mark, measuredAt, count) = (Measure(), 0, block.Count);
@@ -114,7 +117,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
             switch (reader.State)
             {
                 case RowState.Found when ahead.IsEmpty:
-                    heap.BeforeValue(reader.Row.Value.Length);
+                    heap.BeforeValue(reader.Row.Stored.Length);
                     Put(reader.Key, reader.Row, Parse(reader.Key, reader.Row, parser.Census, block.IsPage));
                     break;
                 case RowState.Found:
@@ -154,6 +157,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
 
     private (long Taken, long Stored) Measure() => (GC.GetAllocatedBytesForCurrentThread() + Map.OwedBytes, Bytes);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private ParsedRow Parse(ReadOnlySpan<byte> key, in RowContent row, PropertyCensus census, bool isOfPage)
     {
         if (TextOf(key) is not { } text)
@@ -162,7 +166,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         }
 
         // An unchanged value is shared with the served state, so that a second load does not need its memory again.
-        var (hash, bytes) = (TableMap.HashOf(text), BytesOfRow + key.Length + row.Value.Length);
+        var (hash, bytes) = (TableMap.HashOf(text), BytesOfRow + key.Length + row.Stored.Length);
         if (isOfPage && ContinuesServed && _served is { } earlier && row.Revision <= earlier.Revision
             && (earlier.Invalid.Count == 0 || !earlier.Invalid.ContainsKey(Key.From(key))) && earlier.TryGetValue(text, out var unchanged))
         {
@@ -173,6 +177,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         return new(new(text, value!, hash, bytes), problem, IsChecked: false);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Put(ReadOnlySpan<byte> key, in RowContent row, in ParsedRow parsed)
     {
         ForgetInvalid(key);
@@ -228,6 +233,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static string? TextOf(ReadOnlySpan<byte> key) => Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : null;
 
     /// <param name="Problem">Why the row does not fit the type, or null.</param>

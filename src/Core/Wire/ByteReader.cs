@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Quicksilver.Core;
 
@@ -33,7 +34,20 @@ internal ref struct ByteReader(ReadOnlySpan<byte> source)
     }
 
     /// <summary>An unsigned LEB128 number of at most 63 bits. Only the shortest encoding is accepted, so equal data has equal bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long ReadVarint()
+    {
+        if ((uint)Offset < (uint)_source.Length && _source[Offset] is < 0x80 and var small)
+        {
+            Offset++;
+            return small;
+        }
+
+        return ReadLongVarint();
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private long ReadLongVarint()
     {
         ulong value = 0;
         for (var shift = 0; shift < 63; shift += 7)
@@ -50,21 +64,24 @@ internal ref struct ByteReader(ReadOnlySpan<byte> source)
     }
 
     /// <summary>A count or length of at most <paramref name="max"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int ReadCount(int max, string what)
     {
         var value = ReadVarint();
-        return value <= max ? (int)value : throw Malformed($"{what} is {value}, the limit is {max}");
+        return value <= max ? (int)value : throw OverLimit(what, value, max);
     }
 
     /// <summary>A byte string of at most <paramref name="max"/> bytes. The span lives as long as the source.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadBytes(int max, string what) => Take(ReadCount(max, what));
 
     /// <summary>The next <paramref name="count"/> bytes as they are.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Take(int count)
     {
         if ((uint)count > (uint)Remaining)
         {
-            throw Malformed($"{count} more bytes expected, {Remaining} left");
+            throw Truncated(count);
         }
 
         var taken = _source.Slice(Offset, count);
@@ -82,4 +99,9 @@ internal ref struct ByteReader(ReadOnlySpan<byte> source)
     }
 
     public readonly MalformedDataException Malformed(string what) => new($"Malformed data at byte {Offset} of {_source.Length}: {what}.");
+
+    // These two keep their callers small enough to be inlined.
+    private readonly MalformedDataException OverLimit(string what, long value, int max) => Malformed($"{what} is {value}, the limit is {max}");
+
+    private readonly MalformedDataException Truncated(int count) => Malformed($"{count} more bytes expected, {Remaining} left");
 }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Quicksilver.Core;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace Quicksilver.Core;
 internal static class PlainRow
 {
     /// <summary>True if <see cref="JsonNormalizer"/> would leave the value as it is. Only then does the census get it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static bool Is(ReadOnlySpan<byte> json, ObjectShape shape, PropertyCensus? census)
     {
         var known = shape.KnownNames;
@@ -24,6 +27,7 @@ internal static class PlainRow
 
     /// <summary>Returns 0 if the object is not plain.</summary>
     /// <param name="needed">An object that lacks a needed property is not plain, because the normalizer must check its names.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int CountProperties(ReadOnlySpan<byte> rest, ReadOnlySpan<(byte[] Bytes, StoredName Name)> known, int needed)
     {
         for (var i = 0; i < known.Length; i++)
@@ -49,6 +53,7 @@ internal static class PlainRow
     }
 
     /// <summary>The length of the first value, if that is plain. Otherwise the result is not positive.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int LengthOf(ReadOnlySpan<byte> json, JsonShape shape)
     {
         switch (json)
