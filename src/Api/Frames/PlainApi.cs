@@ -34,10 +34,8 @@ internal sealed class PlainApi(IApiNode node)
         (context.Response.ContentType, context.Response.ContentLength) = (PlainCalls.ContentType, answer.CalculateSize());
         context.Response.Headers.CacheControl = "no-store";
 
-        // The serializer advances before it asks for memory, which Kestrel permits only in a started response.
-        await context.Response.StartAsync().ConfigureAwait(false);
-        answer.WriteTo(context.Response.BodyWriter);
-        await context.Response.BodyWriter.FlushAsync().ConfigureAwait(false);
+        // The serializer cannot write to the response itself: it advances before it asks for memory, which Kestrel refuses.
+        await context.Response.BodyWriter.WriteAsync(answer.ToByteArray()).ConfigureAwait(false);
     }
 
     private async Task<IMessage> CallAsync(HttpContext context, string name)
