@@ -14,7 +14,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 using Microsoft.FeatureManagement;
 using Quicksilver.Cli;
 using Quicksilver.Testing;
@@ -165,22 +164,27 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     }
 
     [Fact]
+    public async Task Test_waits_for_an_optional_keyspace_only_once_it_exists()
+    {
+        using var app = new App(server.ConnectionString, "absent", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
+
+        await server.SeedAsync("absent", [new("k", "v")], Stop);
+        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
+        Assert.Equal("v", app.Settings["k"]);
+    }
+
+    [Fact]
     public async Task Wait_for_a_keyspace_that_cannot_be_loaded_ends_with_the_cause()
     {
-        var time = new FakeTimeProvider();
-        using var app = new App(
-            server.ConnectionString, "absent",
-            options => (options.Time, options.Optional, options.StartTimeout) = (time, true, TimeSpan.Zero));
-        await app.UntilAsync(() => app.Log.Contains("404"));
-        var wait = app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
-        time.Advance(TimeSpan.FromSeconds(30));
-        var error = await Assert.ThrowsAsync<TimeoutException>(() => wait);
-        Assert.Contains($"'absent' is not loaded. {server.ConnectionString}", error.Message);
+        var address = $"http://127.0.0.1:{Ports.Free()}";
+        using var app = new App(address, "shop", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        await app.UntilAsync(() => app.Log.Contains("refused"));
 
-        // It does not sit out the pause between attempts: this clock stands still.
-        await server.SeedAsync("absent", [new("k", "v")], Stop);
-        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop).WaitAsync(Eventually.Deadline, Stop);
-        Assert.Equal("v", app.Settings["k"]);
+        var source = HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single();
+        var error = await Assert.ThrowsAsync<TimeoutException>(() => source.CatchUpAsync(0, TimeSpan.FromMilliseconds(50), Stop));
+
+        Assert.Matches($"'shop' has not caught up.*{address}.*refused", error.Message);
     }
 
     [Fact]

@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using Microsoft.Extensions.Time.Testing;
 using Microsoft.FeatureManagement;
 using Quicksilver.Testing;
 
@@ -168,7 +167,7 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
     public async Task Missing_keyspace_is_loaded_when_it_appears_and_kept_when_it_is_deleted()
     {
         using var app = new App(node.Url, "late", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
-        await app.IsAsync(HealthStatus.Degraded, "404");
+        await app.IsAsync(HealthStatus.Degraded, $"{node.Url}/: Keyspace 'late' does not exist");
         await node.PutAsync("late", ("k", "v"));
         await app.IsAsync(HealthStatus.Healthy);
         using var http = new HttpClient();
@@ -182,43 +181,20 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
     {
         await node.PutAsync("silent", ("k", "old"));
         await using var proxy = new TcpProxy(node.Port);
-        var time = new FakeTimeProvider();
-        using var app = new App($"Endpoint=http://{proxy.Address},{node.Url}", "silent", options => (options.Time, options.SecondNode) = (time, false));
+        using var app = new App($"Endpoint=http://{proxy.Address},{node.Url}", "silent", options => options.SecondNode = false);
         proxy.BlackHole();
         await node.PutAsync("silent", ("k", "new"));
-        await app.UntilAsync(() =>
-        {
-            time.Advance(app.Log.Contains("No answer") ? TimeSpan.FromMilliseconds(2) : KeyspaceSource.SilenceLimit);
-            return app.Settings["k"] == "new";
-        });
+        await app.HasAsync("k", "new");
     }
 
     [Fact]
-    public async Task Load_that_stalls_on_a_live_connection_moves_to_the_next_endpoint()
+    public async Task Start_passes_over_an_endpoint_that_accepts_connections_and_never_answers()
     {
         await node.PutAsync("stalled", ("k", "v"));
         using var stalled = new TcpListener(IPAddress.Loopback, 0);
         stalled.Start();
-        var time = new FakeTimeProvider();
-        using var app = new App(
-            $"Endpoint=http://{stalled.LocalEndpoint},{node.Url}", "stalled",
-            options => (options.Time, options.Optional, options.StartTimeout) = (time, true, TimeSpan.Zero));
-        using var socket = await stalled.AcceptSocketAsync(TestContext.Current.CancellationToken);
-        socket.Send("HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n"u8);
-        for (var pulses = 0; pulses < 3; pulses++)
-        {
-            socket.Send("\n"u8);
-            await app.IsAsync(HealthStatus.Degraded, "last contact 0 s ago");
-            time.Advance(TimeSpan.FromSeconds(15));
-        }
-
-        // Less than the limit of silence passes after the last pulse.
-        var end = time.GetUtcNow() + TimeSpan.FromSeconds(10);
-        await app.UntilAsync(() =>
-        {
-            time.Advance(time.GetUtcNow() < end ? TimeSpan.FromMilliseconds(50) : TimeSpan.Zero);
-            return app.Settings["k"] == "v";
-        });
+        using var app = new App($"Endpoint=http://{stalled.LocalEndpoint},{node.Url}", "stalled");
+        Assert.Equal(("v", true), (app.Settings["k"], stalled.Pending()));
     }
 
     [Fact]

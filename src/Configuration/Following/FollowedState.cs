@@ -61,13 +61,14 @@ internal sealed class FollowedState(Func<KeyspaceState, Applied> consumer, Follo
     {
         lock (_gate)
         {
+            var isMove = cursor.Keyspace != _cursor.Keyspace;
             (_cursor, _handed) = (cursor, _handed! with { Cursor = cursor.ToString(), Revision = cursor.Position.Revision.Value });
             if (!_isRejected)
             {
                 Volatile.Write(ref _served, _handed.Revision);
             }
 
-            reports.OnProgress(_handed.Cursor, _handed.Revision);
+            reports.OnProgress(_handed.Cursor, _handed.Revision, isMove);
         }
     }
 

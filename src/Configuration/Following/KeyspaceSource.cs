@@ -30,6 +30,11 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
     /// <inheritdoc cref="ReaderConnection.HasSecondNode"/>
     internal bool HasSecondNode => _running?.Connection.HasSecondNode == true;
 
+    /// <summary>The problem of the follower, with the address that it concerns; null for none.</summary>
+    private string? Trouble => _running?.Follower is { Problem: { } problem } follower ? follower.Outage ?? WithAddress(problem) : null;
+
+    private string WithAddress(string problem) => _running!.Connection.Link.Current is { } node ? $"{node.Gateway}: {problem}" : problem;
+
     /// <summary>Blocks until the consumer has a state. If it throws, the source is disposed.</summary>
     public void Start()
     {
@@ -54,7 +59,7 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
 
         Task.WaitAny(state.Served >= 0 ? [_started.Task, follower.Failed] : [_started.Task], plan.StartTimeout);
         var (isAnswered, served) = (_started.Task.IsCompleted || follower.Published != default, state.Served);
-        var cause = isAnswered ? state.Problem : follower.Outage ?? $"{string.Join<Uri>(", ", plan.Connection.Endpoints)}: {follower.Problem}";
+        var cause = isAnswered ? state.Problem : Trouble;
         if (plan.Reports && isAnswered)
         {
             // The node must know of this start before the application can crash on a value.
@@ -100,7 +105,7 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
     public HealthCheckResult Health()
     {
         var (served, contact) = (_running?.State.Served ?? -1, Volatile.Read(ref _contact));
-        var cause = $"{_running?.Follower.Problem} {_running?.State.Problem}".Trim();
+        var cause = $"{Trouble} {_running?.State.Problem}".Trim();
         var data = new Dictionary<string, object>();
         var text = $"Keyspace '{plan.Keyspace}' {(served < 0 ? "is not loaded" : $"is at revision {served}")}";
         if (served >= 0)
@@ -154,6 +159,7 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
         }
 
         _followed = name;
+        _reports.OnPublished();
         if (_running.State.Served >= 0)
         {
             _started.TrySetResult();
@@ -170,7 +176,7 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
     {
         if (problem is not null)
         {
-            plan.Logger.CannotFollow(plan.Keyspace, problem);
+            plan.Logger.CannotFollow(plan.Keyspace, WithAddress(problem));
         }
         else if (_hasFailed)
         {

@@ -15,6 +15,7 @@ internal sealed class FollowerReports : IReportSource
     private volatile ReaderState? _newest;
     private volatile LinkSession? _answered;
     private volatile bool _isStaged;
+    private volatile bool _hasPublished;
 
     // Of the reporter's loop.
     private bool _isLogged;
@@ -32,8 +33,8 @@ internal sealed class FollowerReports : IReportSource
 
     public IReportTarget? Target => Follower?.Keyspace.Client.Connection is { } session ? new Node(this, session) : null;
 
-    /// <summary>The state of a cache file is not reported before a node has answered.</summary>
-    public ReaderState? Newest => _answered is null ? null : _newest;
+    /// <summary>The state of a cache file is not reported: the first report must name the state that the start depends on.</summary>
+    public ReaderState? Newest => _hasPublished ? _newest : null;
 
     public ReaderState? Served => _handed ?? _newest;
 
@@ -60,6 +61,16 @@ internal sealed class FollowerReports : IReportSource
         }
     }
 
+    /// <summary>The consumer has been given a state of a node.</summary>
+    public void OnPublished()
+    {
+        if (!_hasPublished)
+        {
+            _hasPublished = true;
+            Reporter.Wake();
+        }
+    }
+
     /// <summary>The consumer is about to get a state.</summary>
     public void OnHanding(KeyspaceState state) => _newest = new(state.Cursor, state.Revision, _handed?.Faults ?? []);
 
@@ -71,9 +82,14 @@ internal sealed class FollowerReports : IReportSource
     }
 
     /// <summary>That state is also the one of a later cursor. Not while a state is handed.</summary>
-    public void OnProgress(string cursor, long revision)
+    /// <param name="isMove">True if the cursor is in another ring, whose rollout does not know this reader yet.</param>
+    public void OnProgress(string cursor, long revision, bool isMove)
     {
         _handed = _newest = _handed is { } state ? state with { Cursor = cursor, Revision = revision } : null;
+        if (isMove)
+        {
+            Reporter.Wake();
+        }
 
         // The receipt for a change of another part waits for this one.
         if (Reporter is { Reader.Prefixes.Length: > 0, Loop: { Parts.Count: > 1 } loop })

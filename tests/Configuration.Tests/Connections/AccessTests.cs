@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Quicksilver.Core;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;
@@ -28,19 +29,36 @@ public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
         using var app = new App($"Endpoint=https://{proxy.Address};Credentials={node.PathOf("web.key")}", "shop", options => options.Time = clock);
 
         // The node rejects a token by this clock, which shows that a new one was made.
-        (clock.Error, clock.Passed) = (TimeSpan.FromHours(-1), KeyspaceSource.StreamLife);
+        (clock.Error, clock.Passed) = (TimeSpan.FromHours(-1), Credentials.TokenLife);
         await node.PutAsync("shop", ("k", "2"));
-        await app.IsAsync(HealthStatus.Degraded, "401");
+        await app.IsAsync(HealthStatus.Degraded, "token");
         clock.Error = default;
         await app.IsAsync(HealthStatus.Healthy);
         await app.HasAsync("k", "2");
 
         await node.QsAsync("access", "set", "web", "--read", "shop/other/");
         await node.PutAsync("shop", ("k", "3"));
-        await app.IsAsync(HealthStatus.Degraded, "403");
+        await app.IsAsync(HealthStatus.Degraded, "may not read");
         Assert.Equal("2", app.Settings["k"]);
         await node.QsAsync("access", "set", "web", "--read", "shop");
         await app.HasAsync("k", "3");
+    }
+
+    [Fact]
+    public async Task Credentials_that_appear_after_the_start_are_used()
+    {
+        await node.PutAsync("late", ("k", "v"));
+        var (file, credentials) = (node.PathOf("late.key"), await node.QsAsync("access", "add", "late", "--read", "late"));
+        App Start(string scheme) => new(
+            $"{scheme}://127.0.0.1:{node.Port};Credentials={file}", "late", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        using App app = Start("https"), clear = Start("http");
+        await app.IsAsync(HealthStatus.Degraded, file);
+
+        await File.WriteAllTextAsync(file + ".new", credentials, TestContext.Current.CancellationToken);
+        File.Move(file + ".new", file);
+
+        await app.HasAsync("k", "v");
+        await clear.IsAsync(HealthStatus.Degraded, "with https://");
     }
 
     [Fact]

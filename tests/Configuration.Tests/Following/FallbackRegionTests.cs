@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;
@@ -16,21 +15,20 @@ public sealed class FallbackRegionTests
     public async Task A_paused_region_stays_paused_for_its_application()
     {
         await using var cluster = await StartClusterAsync();
-
-        // The clock stands still unless the test moves it, so a slow answer of the paused node cannot count as a hang.
-        var time = new FakeTimeProvider();
-        using var app = await StartApplicationAsync(cluster, $"127.0.0.1:{cluster.HttpPort("eu")}", time);
+        await using var fallback = new TcpProxy(cluster.HttpPort("us"));
+        using var app = await StartApplicationAsync($"127.0.0.1:{cluster.HttpPort("eu")}", fallback.Address);
         await QsAsync(cluster, "replication pause --region eu");
 
-        await QsAsync(cluster, "put shop Title bad");
-        await app.UntilAsync(() =>
+        // The size shows when the fallback has sent the change. The application then has the time of two more answers to use it.
+        var expected = fallback.BytesToClients + 10_000;
+        await QsAsync(cluster, $"put shop Title {new string('x', 10_000)}");
+        for (var answers = 0; answers < 3; answers++, expected = fallback.BytesToClients)
         {
-            time.Advance(TimeSpan.FromMilliseconds(2));
-            return !HasSecondNode(app) || app.Settings["Title"] == "bad";
-        });
+            await app.UntilAsync(() => fallback.BytesToClients > expected);
+        }
 
-        Assert.Equal("good", app.Settings["Title"]);
         await app.IsAsync(HealthStatus.Degraded, "may lack changes");
+        Assert.Equal("good", app.Settings["Title"]);
         await QsAsync(cluster, "put shop Title corrected");
         await QsAsync(cluster, "replication resume --region eu");
         await app.HasAsync("Title", "corrected");
@@ -43,13 +41,13 @@ public sealed class FallbackRegionTests
     {
         await using var cluster = await StartClusterAsync();
         await using var own = new TcpProxy(cluster.HttpPort("eu"));
-        using var app = await StartApplicationAsync(cluster, own.Address, TimeProvider.System);
+        using var app = await StartApplicationAsync(own.Address, $"127.0.0.1:{cluster.HttpPort("us")}");
         (trouble == "hangs" ? own : cluster.Network("eu")).BlackHole();
 
         await QsAsync(cluster, "put shop Title new");
 
         await app.HasAsync("Title", "new");
-        Assert.DoesNotContain("No answer for 35 s", app.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("Cannot follow", app.Log, StringComparison.Ordinal);
     }
 
     private static async Task<LiveCluster> StartClusterAsync()
@@ -61,9 +59,9 @@ public sealed class FallbackRegionTests
         return cluster;
     }
 
-    private static async Task<App> StartApplicationAsync(LiveCluster cluster, string own, TimeProvider time)
+    private static async Task<App> StartApplicationAsync(string own, string fallback)
     {
-        var app = new App($"Endpoint=http://{own},http://127.0.0.1:{cluster.HttpPort("us")}", "shop", options => options.Time = time);
+        var app = new App($"Endpoint=http://{own},http://{fallback}", "shop");
         await app.UntilAsync(() => HasSecondNode(app));
         return app;
     }

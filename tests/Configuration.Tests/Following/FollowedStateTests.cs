@@ -1,131 +1,116 @@
-using System.Text.Json;
+using System.Text;
 using CsCheck;
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Core;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration.Tests;
 
 /// <summary>
-/// Goal: however two streams interleave with moves and restores, each state of the application is one that the hub had, and none goes
-/// back within a history. Method: generated steps against a model of the hub. Each write adds a key that names its history, ring and revision.
+/// Goal: each state of the application is one that the follower has published, and a rejected one is never called served. Method:
+/// generated steps against a model of the keys.
 /// </summary>
 public sealed class FollowedStateTests
 {
+    private static readonly string[] s_keys = ["a", "a/b", "a/c", "b", "\u00e4"];
+
     private enum Step
     {
-        Write,
-        First,
-        Second,
+        Put,
+        Delete,
+        DeletePrefix,
+        PutKeyThatIsNoText,
         Publish,
-        ReopenFirst,
-        ReopenSecond,
-        ChangeRing,
-        Restore,
+        Load,
+        ChangeVerdict,
+        ApplyAgain,
     }
 
     [Fact]
-    public void Each_state_is_one_of_the_hub_and_none_goes_back_within_a_history() =>
-        Gen.Frequency((3, Gen.Int[0, (int)Step.Publish].Select(step => (Step)step)), (1, Gen.Enum<Step>())).Array[0, 80]
-            .Sample(steps => new Model().Run(steps), iter: 2_000, threads: 1);
-
-    /// <summary>A stream keeps delivering the history and ring in which it was opened, as a node does that lags.</summary>
-    private sealed record Stream(int History, int Ring, long Revision, int Epoch);
+    public void The_application_gets_only_published_states_and_serves_only_those_that_it_accepts() =>
+        Gen.Select(Gen.Enum<Step>(), Gen.Int[0, s_keys.Length - 1].Select(i => s_keys[i])).Array[0, 60].Sample(steps => new Model().Run(steps), iter: 1_000, threads: 1);
 
     private sealed class Model
     {
-        /// <summary>For each history: the history in which each of its revisions was written.</summary>
-        private readonly List<List<int>> _histories = [[]];
-        private (int History, long Revision) _handed;
-        private int _ring;
+        private readonly SortedDictionary<string, string> _keys = new(StringComparer.Ordinal);
+        private (long Revision, string Keys)? _published;
+        private long _revision = 1;
+        private bool _rejects;
+        private bool _isRejected;
+        private string? _handed;
 
-        private int History => _histories.Count - 1;
-
-        public void Run(Step[] steps)
+        public void Run((Step Step, string Key)[] steps)
         {
-            var plan = SourcePlan.Of("flags", new QuicksilverConfigurationOptions { ConnectionString = "http://127.0.0.1:1" }, new ConfigurationBuilder());
-            using var reports = new FollowerReports(plan, () => { });
-            using var state = new FollowedState(plan, Check, reports, CancellationToken.None);
-            var first = Load(state);
-            var second = first;
-            foreach (var step in steps)
+            var plan = SourcePlan.Of("flags", new QuicksilverConfigurationOptions { ConnectionString = ConnectionSettings.None }, new ConfigurationBuilder());
+            using var state = new FollowedState(Check, new(plan), cache: null);
+            var (rows, served) = (new TextRows(state), -1L);
+            foreach (var (step, key) in steps)
             {
+                var bytes = Encoding.UTF8.GetBytes(key);
+                _revision++;
                 switch (step)
                 {
-                    case Step.Write:
-                        _histories[^1].Add(History);
+                    case Step.Put:
+                        rows.Apply(BlockOf(bytes, RowState.Found, _keys[key] = $"{_revision}"), endsRevision: true);
                         break;
-                    case Step.First when first.History != History:
-                        first = Load(state);
+                    case Step.Delete:
+                        _keys.Remove(key);
+                        rows.Apply(BlockOf(bytes, RowState.Absent), endsRevision: true);
                         break;
-                    case Step.First when first.Ring != _ring:
-                        var moved = first with { Ring = _ring, Revision = _histories[^1].Count };
-                        first = state.ApplyFromFirst(Line(moved, KeysOf(first), KeysOf(moved), isMove: true)) ? moved : Resume(state, isFirst: true);
+                    case Step.DeletePrefix:
+                        _keys.Keys.Where(other => other.StartsWith(key, StringComparison.Ordinal)).ToList().ForEach(other => _keys.Remove(other));
+                        rows.Apply(BlockOf(bytes, RowState.PrefixDeleted), endsRevision: true);
                         break;
-                    case Step.First when Next(first) is { } next:
-                        Assert.True(state.ApplyFromFirst(Line(next, KeysOf(first), KeysOf(next))));
-                        first = next;
-                        break;
-                    case Step.Second when Next(second) is { } next:
-                        state.ApplyFromSecond(Line(next, KeysOf(second), KeysOf(next)), second.Epoch);
-                        second = next;
+                    case Step.PutKeyThatIsNoText:
+                        rows.Apply(BlockOf([.. bytes, 0xFF], RowState.Found), endsRevision: true);
                         break;
                     case Step.Publish:
-                        state.Publish();
+                        _published = (_revision, string.Join(' ', _keys.Select(pair => $"{pair.Key}={pair.Value}")));
+                        var cursor = new WatchCursor(ClusterUuid.Read("0123456789abcdef"u8), new(7), new(LogId.Main, new(1, 2), new(_revision)));
+                        Assert.True(rows.PublishAsync(new(cursor, PublicationKind.Change), default).AsTask().IsCompletedSuccessfully);
                         break;
-                    case Step.ReopenFirst:
-                        first = Resume(state, isFirst: true);
+                    case Step.Load:
+                        _keys.Clear();
+                        rows.Dispose();
+                        rows = new(state);
                         break;
-                    case Step.ReopenSecond:
-                        second = Resume(state, isFirst: false);
+                    case Step.ChangeVerdict:
+                        _rejects = !_rejects;
                         break;
-                    case Step.ChangeRing:
-                        _ring = 1 - _ring;
-                        break;
-                    case Step.Restore:
-                        _histories.Add(_histories[^1][..(_histories[^1].Count / 2)]);
+                    case Step.ApplyAgain:
+                        state.ApplyAgainIf(() => true);
                         break;
                 }
+
+                served = _isRejected ? served : _published?.Revision ?? -1;
+                Assert.Equal((_published?.Keys, served, _isRejected), (_handed, state.Served, state.Problem is not null));
             }
 
-            state.Publish();
+            rows.Dispose();
         }
 
         private Applied Check(KeyspaceState state)
         {
-            var at = Parse(state.Cursor);
-            Assert.Equal(KeysOf(at).Order(), state.Rows.Select(row => row.Key).Order());
-            Assert.True((at.History, at.Revision).CompareTo(_handed) >= 0, $"{at} follows {_handed}.");
-            _handed = (at.History, at.Revision);
-            return new(state.Rows, null);
+            (_handed, _isRejected) = (string.Join(' ', state.Rows.Select(row => $"{row.Key}={row.Text}")), _rejects);
+            Assert.Equal(_published, (state.Revision, _handed));
+            return _rejects ? new(null, "It is rejected.") : new(state.Rows, null);
         }
 
-        private Stream? Next(Stream at) => at.Revision < _histories[at.History].Count ? at with { Revision = at.Revision + 1 } : null;
-
-        private string[] KeysOf(Stream at) => [.. _histories[at.History].Take((int)at.Revision).Select((history, i) => $"{history}.{at.Ring}.{i}")];
-
-        private Stream Load(FollowedState state)
+        private RowBlock BlockOf(byte[] key, RowState state, string value = "")
         {
-            state.BeginFirst(isLoad: true);
-            var (at, rows) = (new Stream(History, _ring, _histories[^1].Count, 0), new RowSet());
-            var line = Line(at, [], KeysOf(at));
-            line.ApplyTo(rows);
-            state.Load(rows, line.Cursor, line.Revision);
-            return at with { Epoch = state.Position.Epoch };
-        }
-
-        private static Stream Resume(FollowedState state, bool isFirst)
-        {
-            var position = isFirst ? state.BeginFirst(isLoad: false) : state.Position;
-            return Parse(position.Cursor) with { Epoch = position.Epoch };
-        }
-
-        private static Stream Parse(string cursor) => JsonSerializer.Deserialize<Stream>(cursor)!;
-
-        private static WatchLine Line(Stream at, string[] before, string[] after, bool isMove = false) => new(JsonSerializer.SerializeToElement(
-            new Dictionary<string, object>
+            var writer = new ByteWriter(64);
+            writer.WriteVarint(1);
+            writer.WriteBytes(key);
+            if (state == RowState.Found)
             {
-                ["revision"] = at.Revision, ["cursor"] = JsonSerializer.Serialize(at), [isMove ? "moved" : "ordinary"] = true,
-                ["changes"] = before.Except(after).Select(object (key) => new { delete = key })
-                    .Concat(after.Except(before).Select(key => new { put = key, value = "", revision = at.Revision })).ToList(),
-            }));
+                ReadBlocks.WriteFound(writer, new(new(_revision), default, default, Encoding.UTF8.GetBytes(value)));
+            }
+            else
+            {
+                ReadBlocks.WriteWithout(writer, state);
+            }
+
+            return new(writer.WrittenMemory, IsPage: false, IsWhole: true);
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Core;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
@@ -9,7 +8,7 @@ namespace Quicksilver.Configuration.Tests;
 
 /// <summary>
 /// Goal: a flag that is switched off reaches an application, whichever one node of its region is in trouble. Method: a hub and a region
-/// of three, with TLS and credentials. The application's clock stands still, and the log shows that no slower rule has moved a node.
+/// of three, with TLS and credentials. The log shows that no slower rule has moved a node.
 /// </summary>
 public sealed class KillSwitchTests : IDisposable
 {
@@ -40,8 +39,7 @@ public sealed class KillSwitchTests : IDisposable
         await Task.WhenAll(cluster.LevelAsync(node, Stop), cluster.LevelAsync("eu-2", Stop));
         await using var first = new TcpProxy(cluster.HttpPort(node));
         using var app = new App(
-            $"Endpoint=https://{first.Address},https://127.0.0.1:{cluster.HttpPort("eu-2")};Credentials={_directory.Sub("app.key")}", "flags",
-            options => options.Time = new FakeTimeProvider(TimeProvider.System.GetUtcNow()));
+            $"Endpoint=https://{first.Address},https://127.0.0.1:{cluster.HttpPort("eu-2")};Credentials={_directory.Sub("app.key")}", "flags");
         await app.UntilAsync(() => HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single().HasSecondNode);
 
         switch (trouble)

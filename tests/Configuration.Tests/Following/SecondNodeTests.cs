@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Primitives;
-using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Cli;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -10,7 +9,7 @@ namespace Quicksilver.Configuration.Tests;
 
 /// <summary>
 /// Goal: a change reaches an application while one of its nodes is in trouble, and one command proves it. Method: real nodes behind
-/// proxies. The application's clock stands still, so no timeout can be what delivers the change.
+/// proxies.
 /// </summary>
 public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<SharedCluster>
 {
@@ -19,7 +18,6 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     private const string Neighbour = "eu-1";
 
     private readonly LiveCluster _cluster = shared.Cluster;
-    private readonly FakeTimeProvider _time = new();
     private readonly string _keyspace = $"flags{Interlocked.Increment(ref s_keyspaces)}";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -28,7 +26,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     [InlineData("silent")]
     [InlineData("stopped")]
     [InlineData("paused")]
-    public async Task A_change_arrives_without_a_timeout_while_the_first_node_is(string trouble)
+    public async Task A_change_arrives_without_an_outage_while_the_first_node_is(string trouble)
     {
         await CreateAsync();
         await using var first = new TcpProxy(_cluster.HttpPort("eu"));
@@ -55,6 +53,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
             await using var client = _cluster.Connect("hub");
             await client.Keyspace(_keyspace).PutAsync("large", new string('x', 1_100_000), cancellation: Stop);
             await app.UntilAsync(() => app.Settings["large"]?.Length == 1_100_000);
+            Assert.DoesNotContain("not connected", app.Log, StringComparison.Ordinal);
         }
         finally
         {
@@ -63,17 +62,15 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     }
 
     [Fact]
-    public async Task Behind_one_address_the_second_stream_looks_for_another_node()
+    public async Task Behind_one_address_the_application_looks_for_another_node()
     {
         await CreateAsync();
         await using var first = new TcpProxy(_cluster.HttpPort("eu"));
-        await using var balancer = new TcpProxy(int.Parse(first.Address.Split(':')[1], CultureInfo.InvariantCulture));
-        using var app = Start($"http://{balancer.Address}", options => options.ReportState = false);
-        await app.UntilAsync(() => balancer.Accepted == 2);
-        Assert.False(FollowerOf(app).HasSecondNode);
+        int[] ports = [_cluster.HttpPort(Neighbour), int.Parse(first.Address.Split(':')[1], CultureInfo.InvariantCulture)];
+        await using var balancer = new TcpProxy(0) { Route = connection => ports[connection % 2] };
+        using var app = Start($"http://{balancer.Address}");
 
-        balancer.Target = _cluster.HttpPort(Neighbour);
-        await app.UntilAsync(() => Advance(10) && FollowerOf(app).HasSecondNode);
+        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         first.BlackHole();
         await QsAsync($"put {_keyspace} checkout off");
 
@@ -85,7 +82,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     {
         await CreateAsync();
         await using var first = new TcpProxy(_cluster.HttpPort("eu"));
-        using var app = Start($"http://{first.Address},{UrlOf("us")}", options => options.Time = TimeProvider.System);
+        using var app = Start($"http://{first.Address},{UrlOf("us")}");
         await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         first.BlackHole();
         await QsAsync($"put {_keyspace} checkout off");
@@ -93,7 +90,6 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await Eventually.TrueAsync(
             async () => (await QsAsync($"readers {_keyspace} --json")).Contains("\"region\":\"us\"", StringComparison.Ordinal),
             "a report at the second node", Stop, found: () => app.Log);
-        Assert.DoesNotContain("No answer for 35 s", app.Log, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,8 +104,14 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
 
         await QsAsync($"put {_keyspace}.next checkout off");
         await early.HasAsync("checkout", "off");
-        var attempts = canary.Accepted;
-        await late.UntilAsync(() => Advance(1_000) && canary.Accepted > attempts + 1);
+        await late.UntilAsync(() => FollowerOf(late).HasSecondNode);
+        for (var answers = 0; answers < 2; answers++)
+        {
+            var received = canary.BytesToClients;
+            await late.UntilAsync(() => canary.BytesToClients > received);
+        }
+
+        Assert.Equal("on", late.Settings["checkout"]);
         await QsAsync($"put {_keyspace} pushed yes --now");
         await late.HasAsync("pushed", "yes");
 
@@ -119,12 +121,12 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Each_state_is_one_of_the_hub_and_none_goes_back_however_the_streams_interleave(int seed)
+    public async Task Each_state_is_one_of_the_hub_and_none_goes_back_however_the_two_nodes_interleave(int seed)
     {
         const int Revisions = 200;
         await CreateAsync();
         await using TcpProxy one = new(_cluster.HttpPort("eu")), other = new(_cluster.HttpPort(Neighbour));
-        using var app = Start($"http://{one.Address},http://{other.Address}", options => options.Time = TimeProvider.System);
+        using var app = Start($"http://{one.Address},http://{other.Address}");
         await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         List<(int Count, int Keys)> seen = [];
         using var watching = ChangeToken.OnChange(app.Settings.GetReloadToken, () => seen.Add((
@@ -174,7 +176,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     public async Task The_receipt_fails_while_a_node_without_readers_serves_the_old_value()
     {
         await CreateAsync();
-        using var app = Start(UrlOf("us"), options => options.Time = TimeProvider.System);
+        using var app = Start(UrlOf("us"));
         await QsAsync($"readers {_keyspace} --wait 60s");
         await QsAsync("replication pause --node eu");
         try
@@ -203,8 +205,8 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         Assert.Contains("No instance reports", nobody.Errors, StringComparison.Ordinal);
 
         await using var proxy = new TcpProxy(_cluster.HttpPort("eu"));
-        using var near = Start(UrlOf("us"), options => (options.Time, options.InstanceName) = (TimeProvider.System, "shop@near"));
-        using var far = Start($"http://{proxy.Address}", options => (options.Time, options.InstanceName) = (TimeProvider.System, "shop@far"));
+        using var near = Start(UrlOf("us"), options => options.InstanceName = "shop@near");
+        using var far = Start($"http://{proxy.Address}", options => options.InstanceName = "shop@far");
         await Eventually.TrueAsync(async () => (await QsAsync($"readers {_keyspace}")).Split("shop@").Length == 3, "both reports", Stop);
         var done = await _cluster.QsAsync("hub", "flag", "off", _keyspace, "checkout", "--wait", "60s");
         Assert.True(done.ExitCode == ExitCodes.Ok, done.Errors);
@@ -223,7 +225,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await CreateAsync();
         using var app = Start(UrlOf("us"), options =>
         {
-            (options.Time, options.InstanceName) = (TimeProvider.System, "shop@strict");
+            options.InstanceName = "shop@strict";
             options.Validate<Dictionary<string, int>>("Limits", limits => limits.Values.All(limit => limit > 0));
         });
         await QsAsync($"put {_keyspace} Limits/Rate 0");
@@ -240,26 +242,6 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     }
 
     [Fact]
-    public async Task A_renewed_stream_does_not_return_to_a_node_that_is_still_silent()
-    {
-        await CreateAsync();
-        await using TcpProxy first = new(_cluster.HttpPort("eu")), second = new(_cluster.HttpPort(Neighbour));
-        using var app = Start($"http://{first.Address},http://{second.Address}", options => options.ReportState = false);
-        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
-        first.BlackHole();
-        await using var client = _cluster.Connect("hub");
-
-        // Each change also keeps the stream from its limit of silence.
-        for (var step = 0; step < 2 * KeyspaceSource.StreamLife / TimeSpan.FromSeconds(30); step++)
-        {
-            await client.Keyspace(_keyspace).PutAsync("step", $"{step}", cancellation: Stop);
-            var began = _time.GetTimestamp();
-            await app.UntilAsync(() => app.Settings["step"] == $"{step}" || (_time.GetElapsedTime(began).TotalSeconds < 1 && !Advance(50)));
-            Advance(30_000);
-        }
-    }
-
-    [Fact]
     public async Task An_instance_that_reads_a_ring_by_name_keeps_working_when_staging_ends()
     {
         await CreateAsync();
@@ -273,6 +255,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
 
         Assert.Contains("shop@canary", off.Errors, StringComparison.Ordinal);
         await canary.HasAsync("checkout", "off");
+        await canary.UntilAsync(() => canary.Log.Contains($"Cannot find the ring '{_keyspace}.ring1'", StringComparison.Ordinal));
         using var restarted = StartCanary();
         Assert.Equal("off", restarted.Settings["checkout"]);
         await QsAsync($"readers {_keyspace} --wait 60s");
@@ -282,17 +265,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
 
     private string UrlOf(string node) => $"http://127.0.0.1:{_cluster.HttpPort(node)}";
 
-    private bool Advance(int milliseconds)
-    {
-        _time.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        return true;
-    }
-
-    private App Start(string endpoints, Action<QuicksilverConfigurationOptions>? configure = null) => new($"Endpoint={endpoints}", _keyspace, options =>
-    {
-        options.Time = _time;
-        configure?.Invoke(options);
-    });
+    private App Start(string endpoints, Action<QuicksilverConfigurationOptions>? configure = null) => new($"Endpoint={endpoints}", _keyspace, configure);
 
     private async Task CreateAsync()
     {

@@ -171,13 +171,13 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
 
     private static Task CountedAsync(ReportRecorder recorder, string? expected)
     {
-        string? Counted() => recorder.Reports[^1] is var last && last["requests"] is { } requests ? $"{requests} {last["failedRequests"]}" : null;
+        string? Counted() => recorder.Reports[^1] is { Requests: > 0 } last ? $"{last.Requests} {last.FailedRequests}" : null;
         return Eventually.TrueAsync(() => Counted() == expected, $"the counts {expected}", Stop, found: () => $"{recorder.Reports[^1]}");
     }
 
     private static string OperationsOf(ReportRecorder recorder) => string.Join(", ", recorder.Reports
-        .SelectMany(report => report["operations"]?.AsObject() ?? []).GroupBy(pair => pair.Key, pair => pair.Value!)
-        .Select(all => $"{all.Key} {string.Join(' ', Enumerable.Range(0, 3).Select(i => all.Sum(counts => (long)counts[i]!)))}")
+        .SelectMany(report => report.Operations).GroupBy(one => one.Name)
+        .Select(all => $"{all.Key} {all.Sum(one => one.Requests)} {all.Sum(one => one.Failed)} {all.Sum(one => one.ClientErrors)}")
         .Order(StringComparer.Ordinal));
 
     private static Task MoreReportsAsync(ReportRecorder recorder)

@@ -1,9 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -162,61 +159,20 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
             await node.QsAsync("readers", "routes"));
     }
 
-    /// <summary>The stub stands for a node that answers a report in a given way, and whose name for the keyspace has changed.</summary>
-    [Theory]
-    [InlineData(200, null)]
-    [InlineData(404, "TooOld")]
-    [InlineData(400, "KeyspaceDeleted")]
-    public async Task Follower_loads_another_ring_at_the_same_revision(int status, string? end)
+    [Fact]
+    public async Task Application_moves_to_a_ring_and_back_without_a_reload_or_a_warning()
     {
-        using var stub = new HttpListener { Prefixes = { $"http://127.0.0.1:{Ports.Free()}/" } };
-        stub.Start();
-        using var app = new App(
-            stub.Prefixes.Single(), "routes", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
-        var watches = Channel.CreateUnbounded<HttpListenerContext>();
-        var firstCursor = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var serving = ServeAsync();
-        var first = await LoadAsync("one");
-        Assert.Equal("one", await firstCursor.Task.WaitAsync(Eventually.Deadline, Stop));
-        if (end is not null)
-        {
-            await app.UntilAsync(() => app.Log.Contains("Cannot report"));
-            await first.WriteAsync(Encoding.UTF8.GetBytes($$"""{"end":"{{end}}"}""" + "\n"), Stop);
-        }
+        await node.PutAsync("moving", ("app/k", "1"));
+        using var app = Start("moving");
+        Task ReadsAsync(string copy) => Eventually.TrueAsync(
+            async () => (await ReadersAsync("moving")).Any(reader => $"{reader["keyspace"]}" == copy), $"a reader of {copy}", Stop, found: () => app.Log);
 
-        await LoadAsync("two");
+        await node.QsAsync("rollout", "set", "moving", "--ring", "hub");
+        await ReadsAsync("moving.ring1");
+        await node.QsAsync("rollout", "off", "moving");
+        await ReadsAsync("moving");
+
+        Assert.Equal(("1", 0), (app.Settings["k"], app.Reloads));
         Assert.DoesNotContain("Cannot follow", app.Log);
-        Assert.False(serving.IsCompleted, $"{serving.Exception}");
-        stub.Abort();
-
-        // Reports have their own connection and pace, so any number of them can arrive between two watches.
-        async Task ServeAsync()
-        {
-            while (true)
-            {
-                var call = await stub.GetContextAsync();
-                if (call.Request.RawUrl != "/v1/routes:report")
-                {
-                    await watches.Writer.WriteAsync(call, Stop);
-                    continue;
-                }
-
-                var cursor = $"{(await JsonNode.ParseAsync(call.Request.InputStream, cancellationToken: Stop))!["cursor"]}";
-                firstCursor.TrySetResult(cursor);
-                (call.Response.StatusCode, call.Response.ContentType) = (cursor == "one" ? status : 200, "application/json");
-                call.Response.Close(JsonSerializer.SerializeToUtf8Bytes(new { reload = cursor == "one" }), willBlock: true);
-            }
-        }
-
-        async Task<Stream> LoadAsync(string ring)
-        {
-            var watch = await watches.Reader.ReadAsync(Stop).AsTask().WaitAsync(Eventually.Deadline, Stop);
-            Assert.Equal("/v1/routes?watch&initial", watch.Request.RawUrl);
-            watch.Response.ContentType = "application/x-ndjson";
-            var line = $$"""{"changes":[{"put":"k","value":"{{ring}}","revision":7}],"cursor":"{{ring}}","revision":7,"loaded":true}""";
-            await watch.Response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n"), Stop);
-            await app.HasAsync("k", ring);
-            return watch.Response.OutputStream;
-        }
     }
 }

@@ -55,6 +55,22 @@ public sealed class ReportedFaultTests(Node node) : IClassFixture<Node>, IAsyncL
         await _recorder.UntilAsync(end);
     }
 
+    [Fact]
+    public async Task First_report_of_a_start_with_a_cache_file_names_the_state_of_the_node()
+    {
+        App Start() => new(_recorder.Url, "cached", options => options.CacheFile = node.PathOf("cached.cache"));
+        await node.PutAsync("cached", ("k", "old"));
+        Start().Dispose();
+        var earlier = _recorder.Reports.Select(report => report.Id).ToHashSet();
+        var put = await node.Keyspace("cached").PutAsync("k", "new", cancellation: Stop);
+
+        using var app = Start();
+        await _recorder.UntilAsync("healthy");
+
+        Assert.True(Model.WatchCursor.TryParse(_recorder.Reports.First(report => !earlier.Contains(report.Id)).Cursor, out var first));
+        Assert.Equal(put.Revision, first.Position.Revision);
+    }
+
     /// <summary>The start waits for a valid state until its time is over.</summary>
     [Fact(Explicit = true)]
     public async Task Rejected_first_state_is_a_failed_start()
@@ -83,14 +99,14 @@ public sealed class ReportedFaultTests(Node node) : IClassFixture<Node>, IAsyncL
             });
         });
         await _recorder.UntilAsync("check old");
-        Assert.Equal("billing billing/", $"{_recorder.Reports[^1]["application"]} {_recorder.Reports[^1]["prefixes"]![0]}");
+        Assert.Equal("billing billing/", $"{_recorder.Reports[^1].Application} {_recorder.Reports[^1].Prefixes[0]}");
 
         await node.PutAsync("causes", ("billing/Db/Port", "0"), ("billing/a.json", "{"), ("billing/b.json", "{"));
         await _recorder.UntilAsync("check old, key billing/a.json, key billing/b.json, section Db as Database");
 
         // The report must stay small enough for the node, and still change with one more cause.
         await node.PutAsync("causes", [.. Enumerable.Range(0, 28).Select(i => ($"billing/{new string('\u00e4', 400)}{i}.json", "{"))]);
-        await app.UntilAsync(() => _recorder.Reports[^1]["causes"]!.AsArray().Count == 32);
+        await app.UntilAsync(() => _recorder.Reports[^1].Causes.Count == 32);
         var many = ReportRecorder.Describe(_recorder.Reports[^1]);
         await node.PutAsync("causes", ("billing/z.json", "{"));
         await app.UntilAsync(() => ReportRecorder.Describe(_recorder.Reports[^1]) != many);
