@@ -114,9 +114,9 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
     }
 
     /// <summary>A fleet starts at servers that have been running, so they have served a few readers before.</summary>
-    private static async Task WarmServersAsync(string program, FleetJob job, CancellationToken stop)
+    private async Task WarmServersAsync(string program, FleetJob job, CancellationToken stop)
     {
-        await using var earlier = ReadersProcess.Start(program, job with { Readers = Math.Min(job.Readers, 40), Starting = 2 });
+        await using var earlier = ReadersProcess.Start(program, job with { Readers = Math.Min(job.Readers, options.EarlierReaders), Starting = 2 });
         await earlier.ReadyAsync(stop);
         await earlier.LoadAsync(stop);
     }

@@ -11,6 +11,7 @@ internal static class FleetCommand
     {
         var readers = Count("--readers", 200, "The number of readers.");
         var starting = new Option<int>("--starting") { Description = "How many readers may start at the same time. Default: all." };
+        var earlier = Count("--earlier", 40, "The readers that the servers have served before, at most as many as --readers.");
         var keys = Count("--keys", 20_000, "The keys that each reader loads.");
         var rounds = Count("--rounds", 5, "How often each way is measured, in turn.");
         var seconds = Count("--seconds", 8, "The measured time at each rate of puts.");
@@ -25,7 +26,7 @@ internal static class FleetCommand
         var data = Text("--data", "The directory for the servers' data; one below it is made and deleted.");
         var command = new Command("fleet", "Measures readers that keep one list in memory, compared with etcd and NATS KV.")
         {
-            readers, starting, keys, rounds, seconds, warmup, timeout, start, memory, only, bin, node, results, data,
+            readers, starting, earlier, keys, rounds, seconds, warmup, timeout, start, memory, only, bin, node, results, data,
             new Option<bool>("--no-build") { Description = "The script builds and publishes nothing." },
         };
         command.SetAction(async (parsed, stop) =>
@@ -42,6 +43,7 @@ internal static class FleetCommand
                     Ways = [.. (parsed.GetValue(only)?.Split(',') ?? FleetWay.Names).Distinct()],
                     Readers = Positive(readers),
                     Starting = Positive(parsed.GetResult(starting) is null ? readers : starting),
+                    EarlierReaders = Positive(earlier),
                     Keys = Positive(keys),
                     Rounds = Positive(rounds),
                     Seconds = Positive(seconds),

@@ -11,6 +11,8 @@ internal sealed record FleetOptions
 
     public required int Starting { get; init; }
 
+    public required int EarlierReaders { get; init; }
+
     public required int Keys { get; init; }
 
     public required int Rounds { get; init; }

@@ -20,6 +20,8 @@ namespace Quicksilver.Core;
 /// </remarks>
 internal sealed class ApiDialer : IGatewayDialer, IDisposable
 {
+    private const long NoTurn = -1, Queued = -2;
+
     /// <summary>A session can have several connections, and its heartbeat takes only one. HTTP/2 pings end any other that is silent within 10 s.</summary>
     private static readonly TimeSpan PingAfter = TimeSpan.FromSeconds(2);
 
@@ -37,6 +39,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     // Null for an application, and after the first search.
     private StartClock? _start;
     private int _connections;
+    private long _firstTurnAt = NoTurn;
 
     public ApiDialer(GatewayLinkOptions options, TokenSource credentials, TimeProvider time, ILoggerFactory loggers)
     {
@@ -48,6 +51,14 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     public static string AdviceOnProxy(RpcException e) => e.Status.Detail.Contains("HTTP/1.1", StringComparison.Ordinal)
         ? "; a proxy must pass gRPC on over HTTP/2, for all paths that begin with /quicksilver. (docs/proxies.md)"
         : "";
+
+    /// <inheritdoc/>
+    public TimeSpan? SinceFirstTurn => Volatile.Read(ref _firstTurnAt) switch
+    {
+        NoTurn => null,
+        Queued => TimeSpan.Zero,
+        var at => _time.GetElapsedTime(at),
+    };
 
     private bool IsAnonymous => _credentials == FixedToken.None;
 
@@ -101,6 +112,16 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private CallInvoker UnaryCallsTo(string gateway, HttpClient pool, bool isPlain) =>
         isPlain ? new PlainCalls(AddressOf(gateway), pool, _time) : GrpcCallsTo(gateway, pool);
 
+    /// <summary>For a node that has answered only frames so far.</summary>
+    private EitherCalls UnknownCallsTo(string gateway, HttpClient pool) =>
+        new(isOther => UnaryCallsTo(gateway, pool, isPlain: HasPath(gateway) || GatewayAddress.IsUrl(gateway) != isOther));
+
+    /// <summary>gRPC cannot reach a node below a path.</summary>
+    private bool HasPath(string gateway) => AddressOf(gateway).AbsolutePath != "/";
+
+    private FrameCarrier NewFrames(string gateway, HttpClient pool, bool isProbe) =>
+        new(AddressOf(gateway), pool, () => _credentials.Token, _time, _loggers.CreateLogger<FrameCarrier>()) { IsProbe = isProbe };
+
     private CallInvoker GrpcCallsTo(string gateway, HttpClient pool) =>
         GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes })
             .CreateCallInvoker();
@@ -146,21 +167,45 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private async Task<Probe> AskAsync(string gateway, TaskCompletionSource accepted, int patience, CancellationToken stop)
     {
         using var limit = IsSecured(gateway) ? new ProbeLimit(_options.ProbeTimeout, patience, _time, stop) : null;
-        var pool = NewPool(gateway, accepted: accepted, limit: limit);
+        var connection = new ProbedConnection(null, null);
         Probe? probe = null;
         SemaphoreSlim? entered = null;
         try
         {
             if (limit is not null)
             {
+                Interlocked.CompareExchange(ref _firstTurnAt, Queued, NoTurn);
                 await s_handshakes.WaitAsync(stop).ConfigureAwait(false);
                 entered = s_handshakes;
+                Interlocked.CompareExchange(ref _firstTurnAt, _time.GetTimestamp(), Queued);
             }
 
             var (isUrl, ended) = (GatewayAddress.IsUrl(gateway), limit?.Start() ?? stop);
-            probe = await SendHelloAsync(gateway, pool, isPlain: isUrl, limit, ended, stop).ConfigureAwait(false);
-            if (probe.MayNeedOtherCarrier && AddressOf(gateway).AbsolutePath == "/"
-                && await SendHelloAsync(gateway, pool, isPlain: !isUrl, limit, ended, stop).ConfigureAwait(false) is var other
+            if (limit is not null && _options is { UseFrames: true, StartsWithFrames: true } && _probed.IsKeeping)
+            {
+                // An application needs frames anyway, and any other connection would cost both sides a second handshake.
+                connection = new(null, NewFrames(gateway, NewPool(gateway, followsRedirects: false, accepted, limit), isProbe: true));
+                var opened = connection.Frames!.StartAsync();
+                await ((Task)opened).WaitAsync(limit.Longest, _time, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (opened.IsCompleted && await opened.ConfigureAwait(false) is null)
+                {
+                    connection = connection with { Pool = NewPool(gateway) };
+                    return probe = await SendHelloAsync(gateway, UnknownCallsTo(gateway, connection.Pool).Intercept(connection.Frames), limit, ended, stop)
+                        .ConfigureAwait(false);
+                }
+
+                connection.Dispose();
+                if (!opened.IsCompleted)
+                {
+                    return new(ProbeResult.Refused, null, "does not respond as the HTTP port of a node (no answer in time)");
+                }
+            }
+
+            var pool = NewPool(gateway, accepted: accepted, limit: limit);
+            connection = new(pool, null);
+            probe = await SendHelloAsync(gateway, UnaryCallsTo(gateway, pool, isUrl), limit, ended, stop).ConfigureAwait(false);
+            if (probe.MayNeedOtherCarrier && !HasPath(gateway)
+                && await SendHelloAsync(gateway, UnaryCallsTo(gateway, pool, !isUrl), limit, ended, stop).ConfigureAwait(false) is var other
                 && (other.Result != ProbeResult.Refused || other.Starting is not null))
             {
                 probe = other;
@@ -171,17 +216,17 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         finally
         {
             entered?.Release();
-            _probed.Keep(probe, pool);
+            _probed.Keep(probe, connection);
         }
     }
 
     /// <param name="ended">Is cancelled at the end of the limit too.</param>
     private async Task<Probe> SendHelloAsync(
-        string gateway, HttpClient pool, bool isPlain, ProbeLimit? limit, CancellationToken ended, CancellationToken stop)
+        string gateway, CallInvoker calls, ProbeLimit? limit, CancellationToken ended, CancellationToken stop)
     {
         try
         {
-            var node = new Node.NodeClient(UnaryCallsTo(gateway, pool, isPlain));
+            var node = new Node.NodeClient(calls);
             var deadline = _time.GetUtcNow() + (limit?.Longest ?? _options.ProbeTimeout);
             var address = AddressOf(gateway) is var url && GatewayAddress.IsUrl(gateway) ? $"{url.Host}:{url.Port}" : gateway;
             var hello = await node.HelloAsync(new() { Address = address }, deadline: deadline.UtcDateTime, cancellationToken: ended)
@@ -189,7 +234,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             return new(
                 ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0))
             {
-                IsDirect = hello.IsOwnAddress, IsPlain = isPlain,
+                IsDirect = hello.IsOwnAddress, IsPlain = calls is PlainCalls,
             };
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied)
@@ -232,17 +277,15 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     public IGatewayConnection Create(FoundGateway found)
     {
         var gateway = found.Gateway!;
-        var pool = _probed.Take(found.Probe) ?? NewPool(gateway);
-        var unary = UnaryCallsTo(gateway, pool, found.Probe!.IsPlain);
-        var logger = _loggers.CreateLogger<FrameCarrier>();
-        var frames = _options.UseFrames
-            ? new FrameCarrier(AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, logger)
-            : null;
+        var probed = _probed.Take(found.Probe);
+        var pool = probed?.Pool ?? NewPool(gateway);
+        var unary = probed?.Frames is null ? UnaryCallsTo(gateway, pool, found.Probe!.IsPlain) : UnknownCallsTo(gateway, pool);
+        var frames = probed?.Frames ?? (_options.UseFrames ? NewFrames(gateway, NewPool(gateway, followsRedirects: false), isProbe: false) : null);
         var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time) { Frames = frames };
         return new Connection(found, pool, frames, calls, _options, _time)
         {
             // Other services have only gRPC, and say so in their errors. Settings and flags never call them.
-            Channel = found.Probe.IsPlain && !GatewayAddress.IsUrl(gateway) ? GrpcCallsTo(gateway, pool) : unary,
+            Channel = found.Probe!.IsPlain && !GatewayAddress.IsUrl(gateway) ? GrpcCallsTo(gateway, pool) : unary,
             IsChecked = Interlocked.Increment(ref _connections) > 1,
         };
     }

@@ -51,7 +51,8 @@ internal sealed record ClientLinks(ILink Reads, Session Session, IWriteLink? Wri
     }
 
     private static GatewayLinkOptions OptionsOf(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers) =>
-        options.ToLinkOptions(ClientCertificate.Load(options.Certificate, time, loggers, options.CertificateKey, options.Authorities));
+        options.ToLinkOptions(ClientCertificate.Load(options.Certificate, time, loggers, options.CertificateKey, options.Authorities))
+            with { StartsWithFrames = time is not StartClock };
 
     private static IGatewayDialer DialerOf(
         QuicksilverClientOptions options, GatewayLinkOptions links, TokenSource? tokens, TimeProvider time, ILoggerFactory loggers)

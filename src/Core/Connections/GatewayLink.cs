@@ -108,6 +108,9 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <inheritdoc/>
     public Task Unreachable => _unreachable.Task;
 
+    /// <inheritdoc/>
+    public TimeSpan? SinceFirstTurn => _dialer.SinceFirstTurn;
+
     internal static GatewayLinkOptions Checked(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers)
     {
         ArgumentNullException.ThrowIfNull(options);

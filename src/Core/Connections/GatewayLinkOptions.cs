@@ -50,6 +50,9 @@ internal sealed record GatewayLinkOptions
     /// <inheritdoc cref="QuicksilverClientOptions.RequiresFrames"/>
     internal bool RequiresFrames { get; init; }
 
+    /// <summary>True if the first probe over TLS opens the frames. A program that makes one call is faster without them.</summary>
+    internal bool StartsWithFrames { get; init; }
+
     /// <summary>True if the gateways may be URLs, which the caller has checked.</summary>
     internal bool HasUrls { get; init; }
 

@@ -31,6 +31,12 @@ internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string
 /// <summary>How a link gets to gateways: a port, so that a test can own how they come and go.</summary>
 internal interface IGatewayDialer
 {
+    /// <summary>
+    /// The time since the first probe has had its turn among the handshakes of this process, and zero while it waits for that. Null
+    /// if probes do not take turns.
+    /// </summary>
+    TimeSpan? SinceFirstTurn => null;
+
     /// <summary>Asks gateways who they are, and finds the first in this order that answers.</summary>
     Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop);
 

@@ -11,6 +11,9 @@ internal interface ILink : IAsyncDisposable
     /// <summary>Why there is no session, for people; null while there is one, or if the link cannot tell.</summary>
     string? Outage => null;
 
+    /// <inheritdoc cref="IGatewayDialer.SinceFirstTurn"/>
+    TimeSpan? SinceFirstTurn => null;
+
     /// <summary>Completes when a search finds no node at any address. Null if the link does not search.</summary>
     Task? Unreachable => null;
 

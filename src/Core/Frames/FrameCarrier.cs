@@ -40,6 +40,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     /// <inheritdoc cref="FrameConnection.SinceLastPart"/>
     public TimeSpan? SinceLastPart => _connection?.SinceLastPart;
 
+    /// <summary>True if the first connection is a probe, whose failure the next probe explains.</summary>
+    public bool IsProbe { get; init; }
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
@@ -134,7 +137,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         {
             var began = time.GetTimestamp();
             var (why, isLasting) = await TryConnectionAsync().ConfigureAwait(false);
-            if (_firstTry.Task.IsCompleted || _stop.IsCancellationRequested)
+            if (_firstTry.Task.IsCompleted || IsProbe || _stop.IsCancellationRequested)
             {
                 // Most connections end because their node stops, and the link says that already.
                 LogEnded(logger, node.Authority, why);

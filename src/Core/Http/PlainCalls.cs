@@ -10,7 +10,7 @@ namespace Quicksilver.Core.Protocol;
 /// would over gRPC: with its response or an <see cref="RpcException"/>. Safe for concurrent use.
 /// </summary>
 /// <param name="node">Ends with a slash.</param>
-internal sealed class PlainCalls(Uri node, HttpClient http, TimeProvider time) : CallInvoker
+internal sealed class PlainCalls(Uri node, HttpClient http, TimeProvider time) : UnaryInvoker
 {
     /// <summary>The name of the method follows. The path is below <c>/v1</c>, because some proxies pass on nothing else.</summary>
     public const string Path = "/v1/:calls/";
@@ -70,16 +70,4 @@ internal sealed class PlainCalls(Uri node, HttpClient http, TimeProvider time) :
         var detail = problem?.RootElement.TryGetProperty("detail", out var said) == true ? $": {said.GetString()}" : "";
         return new(new(status is 429 or (>= 502 and <= 504) ? StatusCode.Unavailable : StatusCode.Unknown, $"status {status}{detail}"));
     }
-
-    public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
-
-    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
-
-    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
-
-    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
 }

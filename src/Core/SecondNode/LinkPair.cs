@@ -55,6 +55,9 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
     /// <inheritdoc/>
     public Task Unreachable => first.Unreachable;
 
+    /// <inheritdoc/>
+    public TimeSpan? SinceFirstTurn => first.SinceFirstTurn;
+
     /// <summary>The link to another region, which only readers have. It never takes the calls of the first link.</summary>
     public SpareLink? OtherRegion { get; init; }
 

@@ -19,7 +19,9 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
     // Neither source is disposed: listeners may use their tokens later, and they have no timers.
     private readonly CancellationTokenSource _stop = new();
-    private CancellationTokenSource _nextChange = new();
+
+    /// <summary>Null until somebody asks for a change token.</summary>
+    private CancellationTokenSource? _nextChange;
 
     // Invariant: the state is written before these signals are replaced. A reader that takes a signal first misses no state.
     private volatile TableState<T>? _state;
@@ -105,8 +107,16 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     }
 
     /// <inheritdoc/>
-    public IChangeToken GetChangeToken() =>
-        new TableChangeToken(e => _logger.CallbackFailed(_reader.Name, e), Volatile.Read(ref _nextChange).Token);
+    public IChangeToken GetChangeToken()
+    {
+        var next = Volatile.Read(ref _nextChange);
+        if (next is null && new CancellationTokenSource() is var created)
+        {
+            next = Interlocked.CompareExchange(ref _nextChange, created, null) ?? created;
+        }
+
+        return new TableChangeToken(e => _logger.CallbackFailed(_reader.Name, e), next!.Token);
+    }
 
     /// <summary>Stops following. Calls of <see cref="WaitForAsync"/> that still wait throw <see cref="ObjectDisposedException"/>.</summary>
     public async ValueTask DisposeAsync()
@@ -236,9 +246,9 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         var isChange = state.Segments != _state?.Segments;
         (_cursor, _version) = (cursor, hasSameRows ? _version : _version + 1);
         _state = keepsRevision ? _state : state;
-        if (isChange)
+        if (isChange && Interlocked.Exchange(ref _nextChange, null) is { } change)
         {
-            _ = SignalAsync(Interlocked.Exchange(ref _nextChange, new()));
+            _ = SignalAsync(change);
         }
 
         Interlocked.Exchange(ref _nextState, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();

@@ -23,6 +23,7 @@ internal sealed class TableReader<T> : IReader
     private readonly TablePublisher<T> _publish;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private readonly ILink _link;
     private readonly Follower _follower;
     private readonly TableParser<T> _parser;
     private readonly TableReports? _reports;
@@ -51,7 +52,7 @@ internal sealed class TableReader<T> : IReader
     public TableReader(ReaderConnection connection, KeyspaceName keyspace, TableOptions<T> options, TablePublisher<T> publish, ILogger logger)
     {
         (_keyspace, _options, _publish, _logger) = (connection.Keyspace(keyspace.Value), options, publish, logger);
-        (_time, _parser, Name) = (connection.Client.Requests.Time, new(options), options.NameIn(keyspace));
+        (_link, _time, _parser, Name) = (connection.Link, connection.Client.Requests.Time, new(options), options.NameIn(keyspace));
         _follower = new(connection, keyspace.Value, WatchPrefixes.Of([Encoding.UTF8.GetBytes(options.Prefix)]), this);
         _reports = _keyspace.Reports?.ForTable(Name, options.Prefix);
         _cache = options.CacheFile is { } file && !connection.Client.HasNoCluster
@@ -66,8 +67,9 @@ internal sealed class TableReader<T> : IReader
         : _isFromCache ? $"It serves its cache file, which may be stale. {_refusal ?? _follower.Problem}".TrimEnd()
         : _refusal ?? _follower.Outage ?? _problem;
 
-    /// <summary>The time since a load has last received keys, or else since the first answer of a node.</summary>
-    public TimeSpan SinceProgress => _time.GetElapsedTime(Volatile.Read(ref _progressAt));
+    /// <summary>The time since a load has last received keys, or else since the first answer of a node, or the first question.</summary>
+    public TimeSpan SinceProgress =>
+        _time.GetElapsedTime(Volatile.Read(ref _progressAt)) is var since && _link.SinceFirstTurn is { } asked && asked < since ? asked : since;
 
     /// <summary>Completes when the keys first turn out not to fit the memory or the type, against which waiting does not help.</summary>
     public Task Refused => _refused.Task;

@@ -28,6 +28,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
 
     private readonly TableContent<T> _content = new(parser.Indexes, heap.Permits);
     private readonly ImmutableDictionary<Key, string>.Builder _invalid = ImmutableDictionary.CreateBuilder<Key, string>();
+    private readonly SortedSet<Key> _invalidInOrder = [];
     private volatile TableState<T>? _served = served;
 
     /// <summary>The map from before the prefix deletes of the revision that is being applied; null if it has none.</summary>
@@ -192,6 +193,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         // Most invalid rows have the same reason, and share its text.
         var put = new Change.Put(Key.From(key), TableParser<T>.EntryOf(row, History));
         _invalid[put.Key] = _lastReason = reason == _lastReason ? _lastReason : reason;
+        _invalidInOrder.Add(put.Key);
         _invalidBytes += BytesOfRow + key.Length;
         onInvalid(put, reason);
         if (text is not null && (_served?.Segments ?? _before) is { } earlier && Map.Find(text).Key is null
@@ -214,12 +216,10 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     {
         // A transaction that replaces a prefix must not take the last valid value from a key that it puts again.
         _before ??= Map.Snapshot();
-        foreach (var key in _invalid.Count == 0 ? [] : _invalid.Keys.ToArray())
+        if (_invalid.Count > 0)
         {
-            if (key.Span.StartsWith(prefix))
-            {
-                ForgetInvalid(key.Span);
-            }
+            var last = Key.From([.. prefix, .. Enumerable.Repeat(byte.MaxValue, Limits.MaxKeyBytes - prefix.Length)]);
+            _invalidInOrder.GetViewBetween(Key.From(prefix), last).ToList().ForEach(key => ForgetInvalid(key.Span));
         }
 
         _content.RemovePrefix(prefix);
@@ -227,8 +227,9 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
 
     private void ForgetInvalid(ReadOnlySpan<byte> key)
     {
-        if (_invalid.Count > 0 && _invalid.Remove(Key.From(key)))
+        if (_invalid.Count > 0 && Key.From(key) is var invalid && _invalid.Remove(invalid))
         {
+            _invalidInOrder.Remove(invalid);
             _invalidBytes -= BytesOfRow + key.Length;
         }
     }

@@ -114,7 +114,7 @@ internal static class StateReader
     /// <summary>One page of rows. The request's bounds and cursor were checked.</summary>
     public static ScanAnswer Scan(
         NodeContext node, View view, KeyspaceId keyspace, ScanRequest request, ReadOnlySpan<byte> after, StubRead? stubs = null,
-        AccessScope? shown = null)
+        AccessScope? shown = null, int maxBytes = Limits.MaxBatchBytes)
     {
         if (view.FindKeyspace(keyspace) is null && keyspace != KeyspaceId.Catalog)
         {
@@ -155,7 +155,7 @@ internal static class StateReader
             var row = Asked(view, request.Flags, whole);
             var stubBytes = whole.IsStub && (request.Flags & ScanFlags.KeysOnly) == 0 ? whole.ValueLength : 0;
             var isFull = count == request.Limit || read >= Limits.MaxReadBytes
-                || (count > 0 && rows.Length + row.Stored.Length + stubBytes + row.Metadata.Length + elsewhere + row.ElsewhereBytes > Limits.MaxBatchBytes);
+                || (count > 0 && rows.Length + row.Stored.Length + stubBytes + row.Metadata.Length + elsewhere + row.ElsewhereBytes > maxBytes);
             if (!isFull && stubBytes > 0)
             {
                 var lacked = Required(stubs).HasMissing;

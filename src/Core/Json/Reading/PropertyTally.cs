@@ -51,6 +51,7 @@ internal sealed class PropertyTally(ObjectShape shape)
         for (var i = 0; i < _filled.Length; i++)
         {
             Join(_filled[i], later._filled[i]);
+            _filled[i].IsReported &= later._filled[i].Count == 0;
         }
 
         foreach (var (name, use) in later._unread)

@@ -16,6 +16,9 @@ internal sealed class SharedPageRead(NodeContext node, AccessGate access, View v
     /// <summary>A smaller page is read again after each change, because that costs less than the request for the changes.</summary>
     public const int MinLaggingBytes = 64 * 1024;
 
+    /// <summary>Compressed to 40 %, a page fits into a frame, so that its reader needs no second connection.</summary>
+    private const int PageBytes = 160 * 1024;
+
     /// <summary>False for a scan whose rows depend on more than its prefix and its cursor.</summary>
     public static bool Suits(ScanRequest request) =>
         request is { AcceptsSharedPages: true, AcceptsMixedPages: true, Flags: ScanFlags.None, Start.Length: 0, End.Length: 0 };
@@ -29,7 +32,7 @@ internal sealed class SharedPageRead(NodeContext node, AccessGate access, View v
         {
             if (slot.Page is not { } page || !IsUsable(page))
             {
-                var read = StateReader.Scan(node, view, keyspace.Id, request, after, stubs);
+                var read = StateReader.Scan(node, view, keyspace.Id, request, after, stubs, maxBytes: PageBytes);
                 if (read.Status != ReadStatus.Ok || stubs?.HasMissing == true)
                 {
                     return read;
