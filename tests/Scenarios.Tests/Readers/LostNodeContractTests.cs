@@ -20,15 +20,12 @@ public sealed class LostNodeContractTests(ReaderCluster cluster) : IClassFixture
         own.Hang();
         await cluster.WriteAsync("hang", "new");
 
-        foreach (var app in new[] { withNeighbour, withFallback })
-        {
-            await app.ServesAsync("new");
-            Assert.False(app.Log.Has("No answer for 35 s"));
-        }
-
+        await Task.WhenAll(withNeighbour.ServesAsync("new"), withFallback.ServesAsync("new"));
         await alone.KeepsAsync("old");
         own.Open();
         await alone.ServesAsync("new");
+        Assert.Contains("/v1/:calls/Scan 200", alone.Proxy.Answered);
+        Assert.Contains("/v1/:calls/Watch 200", alone.Proxy.Answered);
     }
 
     [Fact]

@@ -33,11 +33,9 @@ public sealed class NewClusterContractTests : IAsyncLifetime
         second.Close();
         await Task.WhenAll(alone.KeepsAsync("old"), withTwo.KeepsAsync("old"));
 
-        // The one difference: at a later address, another cluster may be a mistake.
+        // At a later address, another cluster may be a mistake.
         second.Open(_new);
-        await withTwo.UntilAsync("tables that wait for their first address", all => all.TrueForAll(one => one.IsTable
-            ? one.Version == "old" && one.Description.Contains("first address", StringComparison.Ordinal)
-            : one.Version == "new"));
+        await withTwo.KeepsAsync("old", "first address");
         first.Open(_new);
 
         foreach (var app in new[] { alone, withTwo })

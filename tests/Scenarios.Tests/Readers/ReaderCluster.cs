@@ -23,7 +23,7 @@ public sealed class ReaderCluster : IAsyncLifetime
     }
 
     internal static Task<ReaderApp> StartAppAsync(string keyspace, params (string Url, string Gateway)[] nodes) => ReaderApp.StartAsync(
-        keyspace, $"Endpoint={string.Join(',', nodes.Select(node => node.Url))}", $"Gateway={string.Join(',', nodes.Select(node => node.Gateway))}");
+        keyspace, [.. nodes.Select(node => node.Url)], $"Gateway={string.Join(',', nodes.Select(node => node.Gateway))}");
 
     /// <summary>The fallback is reachable only after the start. On a busy machine, a reader could otherwise start there.</summary>
     internal async Task<ReaderApp> StartWithFallbackAsync(string keyspace, (string Url, string Gateway) own, string fallback)

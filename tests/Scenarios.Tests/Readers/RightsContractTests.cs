@@ -24,8 +24,9 @@ public sealed class RightsContractTests(IssuerCluster cluster) : IClassFixture<I
         await admin.Keyspace("shop").CommitAsync([], ReaderApp.ChangeTo("old"), cancellation: Stop);
         var added = await cluster.Live.QsAsync("hub", "access", "add", "web", "--read", "shop", "--certificate", cluster.Certificate);
         await cluster.Live.LevelAsync("eu", Stop);
-        var endpoints = $"https://127.0.0.1:{cluster.Live.HttpPort("eu")},https://127.0.0.1:{cluster.Live.HttpPort("hub")}";
-        await using var app = await ReaderApp.StartAsync("shop", $"Endpoint={endpoints};Credentials={cluster.Save(added.Output)}", gateways: null);
+        string[] urls = [$"https://127.0.0.1:{cluster.Live.HttpPort("eu")}", $"https://127.0.0.1:{cluster.Live.HttpPort("hub")}"];
+        var tls = new Http1Proxy.Tls(cluster.PathOf("ca/eu.pem"), cluster.Authorities);
+        await using var app = await ReaderApp.StartAsync("shop", urls, gateways: null, (cluster.Save(added.Output), tls));
 
         await cluster.QsAsync("access set web --read shop/other/");
         await admin.Keyspace("shop").CommitAsync([], ReaderApp.ChangeTo("new"), cancellation: Stop);
