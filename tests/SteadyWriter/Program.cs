@@ -13,9 +13,9 @@ if (args is ["--fragile", var node, var settings])
     return;
 }
 
-if (args is ["--table", var address, var table])
+if (args is ["--table", var address, var table, .. var prefixes])
 {
-    await TableApplication.RunAsync(address, table);
+    await TableApplication.RunAsync(address, table, prefixes is [] ? [""] : prefixes);
     return;
 }
 

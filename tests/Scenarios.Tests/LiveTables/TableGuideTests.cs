@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
 using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Scenarios.Tests.Readers;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -78,6 +79,8 @@ public sealed class TableGuideTests(SharedCluster shared)
         Assert.Equal("http://10.0.0.8", await http.GetStringAsync($"{app.Urls.Single()}/blog.example", Stop));
         Assert.Equal(("blog.example", state["blog.example"]), await heard.Task);
         Assert.Single(blogs.Current);
+        await FindByOriginAsync(args);
+        await StartFromFileAsync();
     }
 
     [Fact]
@@ -106,6 +109,46 @@ public sealed class TableGuideTests(SharedCluster shared)
         var exact = state[state["routes/shop"]];
         // end snippet
         Assert.Equal(("http://10.0.0.7", "http://10.0.0.7"), (origin, exact));
+    }
+
+    private static async Task FindByOriginAsync(string[] args)
+    {
+        var builder = WebApplication.CreateBuilder(args);
+
+        // snippet: table index
+        var byOrigin = new TableIndex<Tenant, string>(tenant => tenant.Origin);
+        builder.AddQuicksilverClient().AddTable<Tenant>("tenants", table => table.Indexes.Add(byOrigin));
+        var app = builder.Build();
+        app.MapGet("/hosts", (string origin, ITable<Tenant> tenants) => tenants.Current.Find(byOrigin, origin).Select(row => row.Key));
+        // end snippet
+
+        await using var running = app;
+        await app.StartAsync(Stop);
+        using var http = new HttpClient { BaseAddress = new(app.Urls.Single()) };
+        Assert.Equal("""["blog.example"]""", await http.GetStringAsync("/hosts?origin=http://10.0.0.8", Stop));
+        Assert.Equal("[]", await http.GetStringAsync("/hosts?origin=http://10.0.0.9", Stop));
+    }
+
+    /// <summary>The second start has no node.</summary>
+    private async Task StartFromFileAsync()
+    {
+        using var directory = new TempDirectory();
+        await using var path = new NodePath(shared.Cluster, "eu");
+        var cacheDirectory = directory.Path;
+        for (var start = 0; start < 2; start++)
+        {
+            var builder = Host.CreateEmptyApplicationBuilder(new() { Args = [$"--ConnectionStrings:quicksilver={path.Address.Url}"] });
+
+            // snippet: table cache file
+            builder.AddQuicksilverClient().AddTable<Tenant>("tenants", table => table.CacheFile = Path.Combine(cacheDirectory, "tenants"));
+            // end snippet
+
+            using var host = builder.Build();
+            await host.StartAsync(Stop);
+            Assert.Equal("http://10.0.0.8", host.Services.GetRequiredService<ITable<Tenant>>().Current["blog.example"].Origin);
+            await host.StopAsync(Stop);
+            path.Close();
+        }
     }
 
     // snippet: the value of a table
