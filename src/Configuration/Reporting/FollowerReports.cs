@@ -31,9 +31,9 @@ internal sealed class FollowerReports : IReportSource
     /// <summary>Is set before the reporter starts.</summary>
     public Follower? Follower { get; set; }
 
-    public IReportTarget? Target => Follower?.Keyspace.Client.Connection is { } session ? new Node(this, session) : null;
-
     /// <summary>The state of a cache file is not reported: the first report must name the state that the start depends on.</summary>
+    public IReportTarget? Target => _hasPublished && Follower!.Keyspace.Client.Connection is { } session ? new Node(this, session) : null;
+
     public ReaderState? Newest => _hasPublished ? _newest : null;
 
     public ReaderState? Served => _handed ?? _newest;
