@@ -13,7 +13,8 @@ public static class QuicksilverServiceProviderExtensions
 
     /// <summary>
     /// Returns when the settings, flags and tables are at least as new as they were at the application's node at the call, and the change
-    /// callbacks of the settings and flags have run. It also returns if the application has rejected a value as invalid.
+    /// callbacks of the settings and flags have run. It also returns if the application has rejected a value as invalid, and
+    /// does not wait for a keyspace that the node lacks or that the application may not read.
     /// </summary>
     /// <exception cref="TimeoutException">A keyspace could not be loaded within 30 s. The message has the cause.</exception>
     /// <exception cref="InvalidOperationException">The application has no settings, flags or tables of Quicksilver.</exception>

@@ -261,7 +261,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             var node = isClear ? "a node without TLS" : "a node";
             var isAbsent = isLate
                 || e.Status.DebugException?.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            var advice = isClear && !isAbsent ? "; a node with TLS needs Credentials" : "";
+            var advice = isClear && !isAbsent && !(calls is PlainCalls && e.Status.DebugException is null) ? "; a node with TLS needs Credentials" : "";
             return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}")
             {
                 MayNeedOtherCarrier = !isAbsent,

@@ -5,13 +5,17 @@ namespace Quicksilver.Core;
 /// <summary>
 /// Finds the keys of a table that have a prefix, without visiting the others. It divides the keys into ranges in their
 /// <see cref="ByteOrder"/>, and keeps only the hashes of each range, which take 4 bytes for a row. For one thread at a time.
-/// Invariant: a range has one hash for each key of the map from its first key up to that of the next range.
+/// Invariant: a range has the hash of each placed key of the map from its first key up to that of the next range.
 /// </summary>
 /// <param name="findKeys">Adds the keys of the map that have a hash to a list.</param>
 internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
 {
     private const int RangeKeys = 256;
 
+    /// <summary>New keys are placed together, because a search for one alone finds none of its strings in the processor's cache.</summary>
+    private const int MaxUnplaced = 64;
+
+    private readonly List<string> _unplaced = [];
     private readonly List<KeyRange> _ranges = [new("", 4)];
 
     /// <summary>No key of the map is greater.</summary>
@@ -21,21 +25,41 @@ internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(string key, uint hash)
     {
-        // The keys of a load ascend, so they need no search, and fill each range.
-        var isLast = ByteOrder.Instance.Compare(_last, key) < 0;
-        var number = isLast ? _ranges.Count - 1 : Find(key);
-        if (isLast)
+        if (ByteOrder.Instance.Compare(_last, key) < 0)
         {
+            // The keys of a load ascend, so they need no search, and fill each range.
             _last = key;
-            if (_ranges[number].Count == RangeKeys)
+            if (_ranges[^1].Count == RangeKeys)
             {
-                _ranges.Insert(++number, new(key, RangeKeys));
+                _ranges.Add(new(key, RangeKeys));
             }
+
+            _ranges[^1].Add(hash);
+            return;
         }
 
+        _unplaced.Add(key);
+        if (_unplaced.Count == MaxUnplaced)
+        {
+            PlaceAll();
+        }
+    }
+
+    private void PlaceAll()
+    {
+        while (_unplaced is [.., var key])
+        {
+            Place(key);
+            _unplaced.RemoveAt(_unplaced.Count - 1);
+        }
+    }
+
+    private void Place(string key)
+    {
+        var number = Find(key);
         if (_ranges[number].Count < RangeKeys)
         {
-            _ranges[number].Add(hash);
+            _ranges[number].Add(TableMap.HashOf(key));
             return;
         }
 
@@ -53,6 +77,11 @@ internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
     /// <summary>The map has lost a key.</summary>
     public void Remove(string key, uint hash)
     {
+        if (_unplaced.Remove(key))
+        {
+            return;
+        }
+
         var number = Find(key);
         _ranges[number].Remove(hash);
         if (number > 0 && _ranges[number].Count == 0)
@@ -63,6 +92,7 @@ internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
 
     public List<string> WithPrefix(string prefix)
     {
+        PlaceAll();
         var (keys, first) = (new List<string>(), Find(prefix));
         for (var number = first; number < _ranges.Count && (number == first || HasPrefix(_ranges[number].First)); number++)
         {
@@ -96,10 +126,11 @@ internal sealed class KeyOrder(Action<uint, List<string>> findKeys)
             findKeys(hash, keys);
         }
 
-        // Each hash finds its own key. Any further key has the same hash by chance, and may belong to another range.
+        // Each hash finds its own key. Any further key has the same hash by chance, and may be unplaced or of another range.
         if (keys.Count > range.Count)
         {
-            keys.RemoveAll(key => ByteOrder.Instance.Compare(key, range.First) < 0 || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0));
+            keys.RemoveAll(key => ByteOrder.Instance.Compare(key, range.First) < 0 || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0)
+                || _unplaced.Contains(key));
         }
 
         return keys;

@@ -154,7 +154,8 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
         var table = new LiveTable<T>(connection, keyspace.Name, origin, options.Copy());
         origin.Client.Requests.Instruments?.Add(table);
-        table._loop = Detached.Run(table.RunAsync);
+        var following = table._reader.Start(table._stop.Token);
+        table._loop = Detached.Run(() => table.EndAfterAsync(following));
         return table;
     }
 
@@ -184,9 +185,9 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         }
     }
 
-    private async Task RunAsync()
+    private async Task EndAfterAsync(Task following)
     {
-        await _reader.RunAsync(_stop.Token).ConfigureAwait(false);
+        await following.ConfigureAwait(false);
         _client.Requests.Instruments?.Remove(this);
         lock (_gate)
         {

@@ -2,7 +2,7 @@ namespace Quicksilver.Core;
 
 /// <summary>
 /// Finds the keys in which two snapshots of a <see cref="TableMap"/> differ. It skips the groups, segments and slots that
-/// are the same in both, so it does not read the text of a key that has stayed in its place.
+/// are the same in both, so it does not read the text of a key that has not changed.
 /// </summary>
 internal static class TableDifference
 {
@@ -31,8 +31,7 @@ internal static class TableDifference
                         continue;
                     }
 
-                    var found = TableMap.Find(other, key).Key;
-                    if (found is null || (addsReplaced && !ReferenceEquals(found, key)))
+                    if (!TableMap.HasSameKey(other, segment[i]) && (addsReplaced || TableMap.Find(other, key).Key is null))
                     {
                         keys.Add(key);
                     }

@@ -39,6 +39,20 @@ internal static class TableMap
         return ref segment[PlaceOf(segment, hash, key)];
     }
 
+    /// <summary>True if a map has the very instance of a row's key. It reads no text.</summary>
+    public static bool HasSameKey<T>(TableSlot<T>[][][] groups, in TableSlot<T> row)
+    {
+        var group = groups[(int)(row.Hash / GroupSize) & (groups.Length - 1)];
+        var segment = group[(int)row.Hash & (group.Length - 1)];
+        var place = HomeOf(row.Hash, segment.Length);
+        while (segment[place].Key is { } key && !ReferenceEquals(key, row.Key))
+        {
+            place = place + 1 < segment.Length ? place + 1 : 0;
+        }
+
+        return segment[place].Key is not null;
+    }
+
     /// <summary>The offset of a key in its segment, or that of the free slot which it would take.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int PlaceOf<T>(TableSlot<T>[] segment, uint hash, ReadOnlySpan<char> key)

@@ -74,11 +74,21 @@ internal sealed class TableReader<T> : IReader
     /// <summary>Completes when the keys first turn out not to fit the memory or the type, against which waiting does not help.</summary>
     public Task Refused => _refused.Task;
 
-    /// <summary>Ends when it is stopped, or when the client is disposed. Never throws.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    /// <summary>The task ends when it is stopped, or when the client is disposed. It never fails.</summary>
+    public Task Start(CancellationToken stop)
     {
+        // A test that waits for the tables of its host must find this one at once.
         var (host, catchUp) = (_keyspace.Client.HasNoCluster ? null : _keyspace.Client.Host, new CatchUp(_follower, $"Table '{Name}'"));
         host?.Add(catchUp);
+        return Detached.Run(async () =>
+        {
+            await RunAsync(stop).ConfigureAwait(false);
+            host?.Remove(catchUp);
+        });
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
         _reports?.OnOpened();
         await ReadCacheAsync(stop).ConfigureAwait(false);
         await _follower.RunAsync(stop).ConfigureAwait(false);
@@ -89,7 +99,6 @@ internal sealed class TableReader<T> : IReader
 
         _cache?.Dispose();
         _reports?.OnClosed();
-        host?.Remove(catchUp);
     }
 
     /// <summary>Publishes the state of the cache file, unless there is a better one, or a node has shown that it is of another cluster.</summary>

@@ -28,7 +28,7 @@ internal sealed class RecordedTable : IAsyncDisposable
             Prefix = prefix, CacheFile = file, StartTimeout = Eventually.Deadline, Indexes = { s_byRemainder, s_byBit },
         };
         var reader = new TableReader<int>(client.Readers, KeyspaceName.Parse(keyspace), options, (state, _, _) => _states.Enqueue(state), Log);
-        (_client, _running) = (client, Task.Run(() => reader.RunAsync(_stop.Token)));
+        (_client, _running) = (client, Task.Run(() => reader.Start(_stop.Token)));
     }
 
     public LogLines Log { get; } = new();
