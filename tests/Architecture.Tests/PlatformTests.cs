@@ -9,7 +9,7 @@ namespace Quicksilver.Architecture.Tests;
 public sealed class PlatformTests
 {
     /// <summary>Core has what applications need too, and Model what only nodes and tools need.</summary>
-    private static readonly string[] Platforms = [.. new[] { "Core", "Model", "Configuration" }.Select(project => Repository.PathOf("src", project, "Platform") + Path.DirectorySeparatorChar)];
+    private static readonly string[] Platforms = [.. new[] { "Core", "Model" }.Select(project => Repository.PathOf("src", project, "Platform") + Path.DirectorySeparatorChar)];
 
     private static readonly Lazy<(string File, string Text)[]> Sources = new(
         () => [.. Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories).Select(file => (file, File.ReadAllText(file)))]);

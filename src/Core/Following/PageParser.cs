@@ -10,13 +10,19 @@ namespace Quicksilver.Core;
 /// <param name="complete">Returns a page with its large values.</param>
 internal sealed class PageParser(IFollowedRows rows, Func<RowBlock, Task<RowBlock>>? complete, CancellationToken stop)
 {
-    /// <summary>More threads only wait for the one that adds the pages.</summary>
-    private static readonly int s_maxThreads = Math.Min(Environment.ProcessorCount, 8);
+    /// <summary>
+    /// One core is left for receiving and adding, and for the compiler: until that has optimized the serializer, threads that parse slow
+    /// each other down. More than eight only wait for the one that adds the pages.
+    /// </summary>
+    private static readonly int s_maxThreads = Math.Clamp(Environment.ProcessorCount - 1, 1, 8);
 
     /// <summary>All readers of the process share it, so that their loads leave threads for heartbeats and for the application.</summary>
     private static readonly SemaphoreSlim s_threads = new(s_maxThreads);
 
+    /// <summary>A load receives so many bytes of rows ahead of its parser, which then never waits for the network.</summary>
+    private readonly long _maxWaitingBytes = Math.Min(128 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 128);
     private readonly Queue<Task<Parsed>> _parsing = new();
+    private long _waitingBytes;
 
     /// <summary>Returns when another page may follow.</summary>
     /// <param name="rawLength">As <see cref="ScanAnswer.RawLength"/>.</param>
@@ -25,7 +31,8 @@ internal sealed class PageParser(IFollowedRows rows, Func<RowBlock, Task<RowBloc
         var parsed = ParseAsync(page, rawLength);
         parsed.ObserveException();
         _parsing.Enqueue(parsed);
-        while (_parsing.Count > s_maxThreads || (_parsing.TryPeek(out var oldest) && oldest.IsCompleted))
+        _waitingBytes += rawLength > 0 ? rawLength : page.Length;
+        while (_parsing.TryPeek(out var oldest) && (oldest.IsCompleted || _waitingBytes > _maxWaitingBytes))
         {
             await AddOldestAsync().ConfigureAwait(false);
         }
@@ -66,6 +73,7 @@ internal sealed class PageParser(IFollowedRows rows, Func<RowBlock, Task<RowBloc
     private async Task AddOldestAsync()
     {
         var (block, add, buffer) = await _parsing.Dequeue().ConfigureAwait(false);
+        _waitingBytes -= block.Bytes.Length;
         (add ?? rows.Prepare(await complete!(block).ConfigureAwait(false)))();
         if (buffer is not null)
         {

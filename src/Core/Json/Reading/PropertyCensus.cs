@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Quicksilver.Core;
 
 /// <summary>
@@ -15,6 +17,7 @@ internal sealed class PropertyCensus
     public void BeginRow(string key) => _row = (_row.Number + 1, key);
 
     /// <summary>Returns the tally that gets the names of one stored object.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public PropertyTally Visit(ObjectShape shape)
     {
         if (_last?.Shape != shape && !_tallies.TryGetValue(shape, out _last))

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 
 namespace Quicksilver.Core;
@@ -25,6 +26,7 @@ internal sealed class PropertyTally(ObjectShape shape)
     public void BeginObject((long Number, string Key) row) =>
         (_rows, _row, _objects) = (row.Number == _row.Number ? _rows : _rows + 1, row, _objects + 1);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(StoredName name)
     {
         var use = name.Property is { } property ? _filled[property.Offset] : FindUnread(name);

@@ -40,6 +40,7 @@ internal sealed class TypedJson<T>
     /// Returns null, or an error whose message completes "The value" and quotes no value. Exceptions of the
     /// application's constructors and converters pass through.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public JsonException? TryRead(ReadOnlySpan<byte> stored, out T? value, PropertyCensus? census = null)
     {
         value = default;
