@@ -183,10 +183,21 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
             await requests.OnRead(cursor.Keyspace, answer.Status == ReadStatus.Ok ? answer.Context : throw requests.ErrorOf(answer)).ConfigureAwait(false);
             reader.OnAnswered(answer.Context);
             _machine.OnAnswer(answer);
-            await (pages is [_, ..] ? ApplyPagesAsync(pages, fetcher) : ApplyAsync(answer, fetcher, stop)).ConfigureAwait(false);
+            if (pages is [_, ..])
+            {
+                await ApplyPagesAsync(pages, fetcher).ConfigureAwait(false);
+            }
+            else
+            {
+                await ApplyAsync(answer, fetcher, stop).ConfigureAwait(false);
+            }
 
-            // A change is published at its own revision, which a table of a staged keyspace keeps showing.
-            await (_machine.IsFollowing ? PublishAsync(stop) : default).ConfigureAwait(false);
+            if (_machine.IsFollowing)
+            {
+                // A change is published at its own revision, which a table of a staged keyspace keeps showing.
+                await PublishAsync(stop).ConfigureAwait(false);
+            }
+
             _machine.OnReached(answer.To.Revision);
         }
 

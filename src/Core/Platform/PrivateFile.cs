@@ -12,7 +12,7 @@ internal static class PrivateFile
     public static void Replace(string path, Action<Stream> write)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path) ?? path);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 1 << 16 };
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.WriteThrough, BufferSize = 1 << 20 };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -24,7 +24,6 @@ internal static class PrivateFile
             using (var file = new FileStream(partial, options))
             {
                 write(file);
-                file.Flush(flushToDisk: true);
             }
 
             File.Move(partial, path, overwrite: true);
