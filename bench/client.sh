@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # Measures the .NET client at a hub of one node, without TLS.
 #   bench/client.sh tables                    a live table, compared with a ConcurrentDictionary, a scan and Redis; needs redis-server
+#   bench/client.sh tables --lookups          only its lookups, its memory and one load, without Redis
+#   bench/client.sh tables --calls            each call of a live table, at 20,000 and at 200,000 rows
 #   bench/client.sh gets CHECKOUT [ROUNDS]    rate and allocations of gets, puts and lookups, in turn with the client of another checkout
 #   bench/client.sh application CHECKOUT      size of a web application with a table, and time to its first lookup, in turn with another checkout
 set -euo pipefail
-if [[ ${1:-} != tables && (! ${1:-} =~ ^(gets|application)$ || ! -f ${2:-}/Quicksilver.Orleans.sln) ]]; then
-    sed -n '2,5s/^# //p' "${BASH_SOURCE[0]}" >&2
+if [[ ! $* =~ ^tables( --lookups| --calls)?$ && (! ${1:-} =~ ^(gets|application)$ || ! -f ${2:-}/Quicksilver.Orleans.sln) ]]; then
+    sed -n '2,7s/^# //p' "${BASH_SOURCE[0]}" >&2
     exit 2
 fi
 
@@ -24,6 +26,11 @@ done
 
 if [ "$1" = tables ]; then
     build "$root/bench/Tables"
+    if [ $# = 2 ]; then
+        "$root/artifacts/bin/Tables/release/Tables" http://127.0.0.1:24101 "$2" "$work"
+        exit
+    fi
+
     redis-server --bind 127.0.0.1 --port 24104 --save '' --dir "$work" >/dev/null &
     "$root/artifacts/bin/Tables/release/Tables" http://127.0.0.1:24101 127.0.0.1:24104
     exit

@@ -3,9 +3,18 @@ using System.Text.Json;
 using Quicksilver.Client;
 using Quicksilver.Core;
 using Quicksilver.Model;
+using Quicksilver.Tables;
 using StackExchange.Redis;
 
 // Compares a live table with a ConcurrentDictionary, a scan and Redis. Arguments: a connection string, and the address of Redis.
+// In place of that address, --lookups measures only lookups and memory, and --calls DIRECTORY times each call of a table.
+if (args is [var node, "--calls", var directory])
+{
+    await new Calls(node, directory).MeasureAsync();
+    return;
+}
+
+var isShort = args[1] == "--lookups";
 var time = TimeProvider.System;
 await using var client = new QuicksilverClient(args[0]);
 foreach (var count in new[] { 10_000, 1_000_000 })
@@ -18,7 +27,7 @@ foreach (var count in new[] { 10_000, 1_000_000 })
     }
 
     Console.WriteLine($"{count} keys");
-    await MeasureLoadAsync(keyspace, rounds: count > 100_000 ? 3 : 61);
+    await MeasureLoadAsync(keyspace, rounds: isShort ? 1 : count > 100_000 ? 3 : 61);
 
     // The last table is still on the stack of the thread that has disposed it.
     await Task.Delay(TimeSpan.FromSeconds(5));
@@ -29,7 +38,15 @@ foreach (var count in new[] { 10_000, 1_000_000 })
         Enumerable.Range(0, count).Select(i => KeyValuePair.Create(KeyOf(i), JsonSerializer.Deserialize<Tenant>(JsonOf(i), JsonSerializerOptions.Web)!)));
     Print("memory, KiB", tableBytes / 1024.0, "map", (GC.GetTotalMemory(forceFullCollection: true) - before - tableBytes) / 1024.0);
     MeasureLookups(table, map);
-    await MeasureFollowingAsync(keyspace, table);
+    if (!isShort)
+    {
+        await MeasureFollowingAsync(keyspace, table);
+    }
+}
+
+if (isShort)
+{
+    return;
 }
 
 await using var redis = await ConnectionMultiplexer.ConnectAsync(args[1]);
