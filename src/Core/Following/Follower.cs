@@ -41,7 +41,7 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     /// <summary>Null while the follower is connected to a node.</summary>
     public string? Outage => connection.Link is { Current: null } link ? $"It is not connected to a node. {link.Outage ?? _problem}".TrimEnd() : null;
 
-    /// <summary>Completes when a start need not wait any longer: no address answers, or a node has refused or failed.</summary>
+    /// <summary>Completes when a start need not wait any longer: no address answers, or a node keeps refusing or failing.</summary>
     public Task Failed => Task.WhenAny(_failed.Task, connection.Link.Unreachable ?? _failed.Task);
 
     public bool HasEnded => _hasEnded;
@@ -88,7 +88,13 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
             {
                 pause = _machine.OnError(e, reader.OnFailed(e));
                 DropUselessRows();
-                OnFailure();
+                ShowProblem();
+
+                // One error may only mean that the rows must be loaded, which a start should wait for.
+                if (_machine.Failures > 1)
+                {
+                    _failed.TrySetResult();
+                }
             }
 
             await attempt.CancelAsync().ConfigureAwait(false);
@@ -274,11 +280,6 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     private void OnTrouble(QuicksilverException trouble)
     {
         _machine.OnTrouble(trouble.Message);
-        OnFailure();
-    }
-
-    private void OnFailure()
-    {
         ShowProblem();
         _failed.TrySetResult();
     }

@@ -46,7 +46,6 @@ internal sealed class FollowerStateMachine(Random random)
     private PublicationKind? _unpublished;
     private bool _isServedForeign;
     private int _stalls;
-    private int _failures;
 
     /// <summary>Grows with each refusal, so that steady changes do not make a fleet load all the time.</summary>
     private TimeSpan _refusalPause = s_shortestRefusal;
@@ -61,6 +60,9 @@ internal sealed class FollowerStateMachine(Random random)
 
     /// <summary>Of the state that the application has, or may get from its cache file; otherwise the default.</summary>
     public WatchCursor Served { get; private set; }
+
+    /// <summary>The attempts that have failed since the last publication, except for lack of memory.</summary>
+    public int Failures { get; private set; }
 
     /// <summary>True once the attempt has published.</summary>
     public bool IsFollowing { get; private set; }
@@ -164,7 +166,7 @@ internal sealed class FollowerStateMachine(Random random)
     public void OnPublished()
     {
         (Served, IsFollowing, _unpublished, _cause) = (Cursor, true, null, null);
-        (_isServedForeign, _failures, _refusalPause) = (false, 0, s_shortestRefusal);
+        (_isServedForeign, Failures, _refusalPause) = (false, 0, s_shortestRefusal);
     }
 
     /// <summary>A request has failed, and is repeated.</summary>
@@ -189,7 +191,7 @@ internal sealed class FollowerStateMachine(Random random)
         (IsFollowing, HasRows) = (false, IsWhole && code is not (null or QuicksilverErrorCode.TooOld));
         if (error.GetBaseException() is not OutOfMemoryException)
         {
-            var pause = Jittered(s_longestPause / (1 << Math.Max(0, 6 - _failures++)));
+            var pause = Jittered(s_longestPause / (1 << Math.Max(0, 6 - Failures++)));
             return new(pause, pause);
         }
 

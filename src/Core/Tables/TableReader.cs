@@ -144,7 +144,7 @@ internal sealed class TableReader<T> : IReader
                 _cached = (rows.Table.StateAt(file.Cursor.Position), file.Cursor);
             }
 
-            (rows.WrittenAt, _mostLoaded) = (_time.GetTimestamp(), 0);
+            (rows.WrittenAt, rows.Loaded, _mostLoaded) = (_time.GetTimestamp(), 0, 0);
             _follower.StartAt(file.Cursor, rows);
             _ = StartFromCacheLaterAsync(stop);
         }
@@ -160,7 +160,14 @@ internal sealed class TableReader<T> : IReader
 
     private async Task StartFromCacheLaterAsync(CancellationToken stop)
     {
-        await _follower.Failed.WaitAsync(_options.StartTimeout, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A load or a replay that makes progress is waited for, as without a file.
+        var failed = Task.WhenAny(_follower.Failed, Refused);
+        for (var left = _options.StartTimeout; left > TimeSpan.Zero && !failed.IsCompleted && _served is null && !stop.IsCancellationRequested;)
+        {
+            await ((Task)failed).WaitAsync(left, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            left = _options.StartTimeout - SinceProgress;
+        }
+
         if (!stop.IsCancellationRequested)
         {
             StartFromCache();
@@ -201,9 +208,10 @@ internal sealed class TableReader<T> : IReader
         var cursor = publication.Cursor;
         lock (_gate)
         {
-            if ((_refusal = _served is null && _cached is null ? rows.Mismatch : null) is { } mismatch)
+            if ((_refusal = _served is null ? rows.Mismatch : null) is { } mismatch)
             {
-                // A rollout gets the rejected keys.
+                // The cache file must not hide that from the start. A rollout gets the rejected keys.
+                _cached = null;
                 Refuse(mismatch);
                 _reports?.OnMismatch(cursor);
                 Log(mismatch);
@@ -312,20 +320,21 @@ internal sealed class TableReader<T> : IReader
     /// <summary>The parsed rows of one load, and their bytes if the table has a cache file.</summary>
     private sealed class Rows(TableReader<T> reader, TableRows<T> table, HeapGuard heap, CachedRows? cached) : IFollowedRows
     {
-        private long _loaded;
+        /// <summary>Grows with each row and revision from a node.</summary>
+        public long Loaded { get; set; }
 
         public TableRows<T> Table => table;
 
         /// <summary>When the cache file last got these rows; null if it has others.</summary>
         public long? WrittenAt { get; set; }
 
-        public Action Prepare(RowBlock page) => table.Prepare(page) + cached?.Prepare(page) + (() => reader.OnProgress(_loaded += page.Count));
+        public Action Prepare(RowBlock page) => table.Prepare(page) + cached?.Prepare(page) + (() => reader.OnProgress(Loaded += page.Count));
 
         public void Apply(RowBlock changes, bool endsRevision)
         {
             table.Apply(changes, endsRevision);
             cached?.Apply(changes);
-            reader.OnProgress(++_loaded);
+            reader.OnProgress(++Loaded);
         }
 
         public void Reserve(long bytes) => heap.BeforeBytes(bytes);

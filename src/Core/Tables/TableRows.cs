@@ -29,6 +29,9 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     private readonly TableContent<T> _content = new(parser.Indexes, heap.Permits);
     private readonly ImmutableDictionary<Key, string>.Builder _invalid = ImmutableDictionary.CreateBuilder<Key, string>();
     private readonly SortedSet<Key> _invalidInOrder = [];
+
+    /// <summary>The invalid keys whose values fit the type, and that only the application rejects.</summary>
+    private readonly HashSet<Key> _rejected = [];
     private volatile TableState<T>? _served = served;
 
     /// <summary>The map from before the prefix deletes of the revision that is being applied; null if it has none.</summary>
@@ -38,7 +41,6 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     private TableState<T>? _state;
     private long _invalidBytes;
     private string _lastReason = "";
-    private bool _hasParsed;
 
     /// <summary>That of the rows' revisions.</summary>
     public HistoryId History { get; init; }
@@ -52,7 +54,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     public long Bytes => Map.Bytes + _invalidBytes;
 
     /// <summary>Says why the type does not fit the data at all; null if it may fit.</summary>
-    public string? Mismatch => !_hasParsed && _invalid.Count >= ManyRows && _invalid.First() is var (key, reason)
+    public string? Mismatch => Map.Count == 0 && _rejected.Count == 0 && _invalid.Count >= ManyRows && _invalid.First() is var (key, reason)
         ? $"None of its {_invalid.Count} values can be read as {JsonShape.NameOf(typeof(T))}. For example, key '{key}': "
             + $"{reason} Correct the type or the data, or set a Prefix that selects the right keys."
         : Map.Count >= ManyRows && parser.Census.FindNeverFilled(ManyRows) is { } property
@@ -183,7 +185,6 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     {
         ForgetInvalid(key);
         var text = parsed.Slot.Key;
-        _hasParsed |= parsed.Problem is null;
         if ((parsed.Problem ?? (parsed.IsChecked ? null : parser.Check(text!, parsed.Slot.Value))) is not { } reason)
         {
             _content.Set(parsed.Slot);
@@ -194,6 +195,11 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         var put = new Change.Put(Key.From(key), TableParser<T>.EntryOf(row, History));
         _invalid[put.Key] = _lastReason = reason == _lastReason ? _lastReason : reason;
         _invalidInOrder.Add(put.Key);
+        if (parsed.Problem is null)
+        {
+            _rejected.Add(put.Key);
+        }
+
         _invalidBytes += BytesOfRow + key.Length;
         onInvalid(put, reason);
         if (text is not null && (_served?.Segments ?? _before) is { } earlier && Map.Find(text).Key is null
@@ -230,6 +236,7 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
         if (_invalid.Count > 0 && Key.From(key) is var invalid && _invalid.Remove(invalid))
         {
             _invalidInOrder.Remove(invalid);
+            _rejected.Remove(invalid);
             _invalidBytes -= BytesOfRow + key.Length;
         }
     }

@@ -114,6 +114,34 @@ public sealed class TableLoadTests(TableLoadTests.OwnHub own, SharedCluster shar
         await table.HasAsync("row/00000", 2);
     }
 
+    [Fact]
+    public async Task A_start_waits_for_the_load_if_the_change_log_no_longer_continues_its_file()
+    {
+        await FillAsync(Cluster, "outdated", rows: 3, value: 1);
+        await WriteFileAsync(Cluster.UrlOf("hub"), "outdated");
+        await Cluster.RunAsync("put outdated row/00000 2", "put outdated row/00001 2");
+        Cluster["hub"].Store.CutLog(Cluster["hub"].Status.Position.Revision.Next, Stop);
+        await using var client = TableScenario.ClientAt(Cluster.UrlOf("hub"));
+
+        await using var table = await OpenAsync(client, "outdated");
+
+        Assert.Equal((5, null), (table.Current.Values.Sum(), table.Problem));
+    }
+
+    [Fact]
+    public async Task A_file_does_not_hide_from_the_start_that_no_value_fits_the_type()
+    {
+        await FillAsync(Cluster, "unfit", rows: 3, value: 1);
+        await WriteFileAsync(Cluster.UrlOf("hub"), "unfit");
+        await using var client = TableScenario.ClientAt(Cluster.UrlOf("hub"));
+        await client.Keyspace("unfit").CommitAsync(
+            [], [Mutation.DeletePrefix("row/"), .. Enumerable.Range(0, 12).Select(i => Mutation.Put($"other/{i}", "text"))], cancellation: Stop);
+
+        var error = await Assert.ThrowsAsync<QuicksilverException>(() => OpenAsync(client, "unfit"));
+
+        Assert.Contains("None of its 12 values", error.Message, StringComparison.Ordinal);
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private static async Task FillAsync(LiveCluster cluster, string keyspace, int rows, int value)
