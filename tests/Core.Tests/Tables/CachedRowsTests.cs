@@ -97,7 +97,7 @@ public sealed class CachedRowsTests
     }
 
     private static IEnumerable<RowBlock> PagesIn(CachedTable file) =>
-        file.Pages.Select(page => new CachedPage(default, page.Compressed, page.RawLength).Open() with { Compressed = page.Compressed });
+        file.Pages.Select(page => new CachedPage(default, page.Compressed, page.RawLength).Open(new()) with { Compressed = page.Compressed });
 
     private static CachedRows Restart(CachedTable file)
     {

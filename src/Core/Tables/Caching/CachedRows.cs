@@ -102,10 +102,11 @@ internal sealed record CachedPage(Key First, ReadOnlyMemory<byte> Compressed, in
         return new(Key.From(rows.Key), page.Compressed.IsEmpty ? PageCompression.Compress(page.Bytes.Span) : page.Compressed, page.Bytes.Length);
     }
 
-    public RowBlock Open()
+    /// <param name="buffer">Loses its content, and has the block until its next use.</param>
+    public RowBlock Open(ByteWriter buffer)
     {
-        var raw = new byte[RawLength];
-        PageCompression.Decompress(Compressed.Span, raw);
-        return new(raw, IsPage: true, IsWhole: true);
+        buffer.Clear();
+        PageCompression.Decompress(Compressed.Span, buffer.Reserve(RawLength));
+        return new(buffer.WrittenMemory, IsPage: true, IsWhole: true);
     }
 }

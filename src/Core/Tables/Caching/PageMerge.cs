@@ -5,7 +5,7 @@ namespace Quicksilver.Core;
 /// <summary>Applies changes to the pages of <see cref="CachedRows"/>, once. It decompresses only the pages that they touch.</summary>
 internal sealed class PageMerge
 {
-    /// <summary>A rewritten page is not a large object, whose garbage only a full collection removes.</summary>
+    /// <summary>A page of this size is quick to rewrite for one change, and still compresses well.</summary>
     private const int PageBytes = 64 * 1024;
 
     /// <summary>The last change of each key, in key order. The row of a deleted key is null.</summary>
@@ -14,7 +14,9 @@ internal sealed class PageMerge
     /// <summary>Sorted, and none starts with another.</summary>
     private readonly List<Key> _deletedPrefixes;
     private readonly List<CachedPage> _merged = [];
+    private readonly ByteWriter _opened = new();
     private readonly ByteWriter _rows = new();
+    private readonly ByteWriter _page = new();
     private int _rowCount;
 
     public PageMerge(List<RowBlock> blocks)
@@ -66,7 +68,7 @@ internal sealed class PageMerge
                 continue;
             }
 
-            for (var reader = pages[i].Open().Read(); reader.Next();)
+            for (var reader = pages[i].Open(_opened).Read(); reader.Next();)
             {
                 AddChangesBefore(reader.Key);
                 if (!(_changes.TryPeek(out var next) && next.Key.Span.SequenceEqual(reader.Key)) && !IsDeleted(reader.Key))
@@ -121,10 +123,10 @@ internal sealed class PageMerge
     {
         if (_rowCount > 0)
         {
-            var page = new ByteWriter(_rows.Length + 10);
-            page.WriteVarint(_rowCount);
-            page.WriteRaw(_rows.WrittenSpan);
-            _merged.Add(CachedPage.Of(new(page.WrittenMemory, IsPage: true, IsWhole: true)));
+            _page.Clear();
+            _page.WriteVarint(_rowCount);
+            _page.WriteRaw(_rows.WrittenSpan);
+            _merged.Add(CachedPage.Of(new(_page.WrittenMemory, IsPage: true, IsWhole: true)));
             _rows.Clear();
             _rowCount = 0;
         }
