@@ -194,7 +194,7 @@ public sealed class SharedPageTests : IDisposable
     private static List<string> KeysOf(ScanAnswer page)
     {
         Assert.True(page.Status == ReadStatus.Ok, $"{page.Status}: {page.Problem}");
-        var block = page.RawLength > 0 ? new CachedPage(default, page.Rows.Memory, page.RawLength).Open() : new(page.Rows.Memory, true, true);
+        var block = page.RawLength > 0 ? new CachedPage(default, page.Rows.Memory, page.RawLength).Open(new()) : new(page.Rows.Memory, true, true);
         List<string> keys = [];
         for (var rows = block.Read(); rows.Next();)
         {

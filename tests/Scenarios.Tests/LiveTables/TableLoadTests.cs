@@ -2,6 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Scenarios.Tests.Readers;
+using Quicksilver.Storage;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
