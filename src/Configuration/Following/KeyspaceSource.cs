@@ -28,12 +28,12 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
     public StateReporter Reporter => _reports.Reporter;
 
     /// <inheritdoc cref="ReaderConnection.HasSecondNode"/>
-    internal bool HasSecondNode => _running?.Connection.HasSecondNode == true;
+    internal bool HasSecondNode => _running?.Follower.Connection.HasSecondNode == true;
 
     /// <summary>The problem of the follower, with the address that it concerns; null for none.</summary>
     private string? Trouble => _running?.Follower is { Problem: { } problem } follower ? follower.Outage ?? WithAddress(problem) : null;
 
-    private string WithAddress(string problem) => _running!.Connection.Link.Current is { } node ? $"{node.Gateway}: {problem}" : problem;
+    private string WithAddress(string problem) => _running!.Follower.Connection.Link.Current is { } node ? $"{node.Gateway}: {problem}" : problem;
 
     /// <summary>Blocks until the consumer has a state. If it throws, the source is disposed.</summary>
     public void Start()
@@ -93,7 +93,10 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
         var prefixes = WatchPrefixes.Of([.. plan.Prefixes.Select(prefix => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(prefix))]);
 
         // An instance that reads a ring by its name, such as routes.ring1, reads routes while that ring does not exist.
-        var follower = new Follower(connection, plan.Keyspace, prefixes, this) { Substitute = RolloutNames.AsRing(plan.Keyspace)?.Staged };
+        var follower = new Follower(connection, plan.Keyspace, prefixes, this)
+        {
+            Substitute = RolloutNames.AsRing(plan.Keyspace)?.Staged, SeeksHolder = true,
+        };
         var cache = plan.CacheFile is { } file
             ? new CacheFile(file, CacheFile.SelectionOf(plan.Keyspace, plan.Prefixes), connection.Addresses, plan.Time, plan.Logger)
             : null;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
@@ -40,6 +41,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private StartClock? _start;
     private int _connections;
     private long _firstTurnAt = NoTurn;
+
+    /// <summary>The gateways whose last probe got no answer to its request for frames. A proxy may swallow only that request.</summary>
+    private readonly ConcurrentDictionary<string, bool> _silentToFrames = [];
 
     public ApiDialer(GatewayLinkOptions options, TokenSource credentials, TimeProvider time, ILoggerFactory loggers)
     {
@@ -181,7 +185,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             }
 
             var (isUrl, ended) = (GatewayAddress.IsUrl(gateway), limit?.Start() ?? stop);
-            if (limit is not null && _options is { UseFrames: true, StartsWithFrames: true } && _probed.IsKeeping)
+            if (limit is not null && _options is { UseFrames: true, StartsWithFrames: true } && _probed.IsKeeping && !_silentToFrames.TryRemove(gateway, out _))
             {
                 // An application needs frames anyway, and any other connection would cost both sides a second handshake.
                 connection = new(null, NewFrames(gateway, NewPool(gateway, followsRedirects: false, accepted, limit), isProbe: true));
@@ -197,6 +201,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
                 connection.Dispose();
                 if (!opened.IsCompleted)
                 {
+                    _silentToFrames[gateway] = true;
                     return new(ProbeResult.Refused, null, "does not respond as the HTTP port of a node (no answer in time)");
                 }
             }

@@ -30,6 +30,10 @@ internal sealed partial class ReadinessPolicy(
 
     private string? _problem;
     private bool _isCutOff;
+    private LinkSession? _current;
+
+    /// <summary>True during the search that follows the first inspection of a paused node.</summary>
+    private bool _leavesPaused;
 
     /// <summary>True for an answer of a history that the client knows to be replaced; null if it knows of none.</summary>
     public Func<AnswerContext, bool>? IsReplaced { get; init; }
@@ -46,6 +50,7 @@ internal sealed partial class ReadinessPolicy(
     /// <inheritdoc/>
     public override async Task<bool> IsFitAsync(LinkSession session, bool isUsed, CancellationToken stop)
     {
+        (_current, _leavesPaused) = (session, false);
         if ((await AskAsync(session, AskTimeout, stop).ConfigureAwait(false) ?? (isUsed ? null : await AskAsync(session, AskAgainTimeout, stop).ConfigureAwait(false)))
             is not { } health)
         {
@@ -69,7 +74,10 @@ internal sealed partial class ReadinessPolicy(
         }
 
         (_problem, _isCutOff) = (problem, health.Staleness == Staleness.CutOff);
-        return problem is null;
+
+        // Readers start at a node that is not paused, if the region has one. Later, their second node passes by a pause.
+        _leavesPaused = StaysWhenPaused && !isUsed && problem is null && health.Staleness == Staleness.Paused;
+        return problem is null && !_leavesPaused;
     }
 
     /// <inheritdoc/>
@@ -87,7 +95,8 @@ internal sealed partial class ReadinessPolicy(
         }
 
         Selector.Forgive(other.Gateway);
-        return true;
+        var isNeighbour = other.Hello.Region == _current?.Hello.Region;
+        return isNeighbour ? _problem is not null || health.Staleness != Staleness.Paused : !_leavesPaused;
     }
 
     /// <summary>Readers that get no more changes continue in a cluster that was built anew, but only at their first gateway.</summary>

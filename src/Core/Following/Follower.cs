@@ -10,7 +10,7 @@ namespace Quicksilver.Core;
 /// No failure ends it, and none takes a state away. <see cref="FollowerStateMachine"/> decides; this type makes the requests and waits.
 /// Any thread may read its properties.
 /// </summary>
-internal sealed class Follower(ReaderConnection connection, string keyspace, WatchPrefixes prefixes, IReader reader)
+internal sealed class Follower(ReaderConnection origin, string keyspace, WatchPrefixes prefixes, IReader reader)
 {
     /// <summary>A follower of <see cref="Substitute"/> looks for its own keyspace this often.</summary>
     private static readonly TimeSpan s_substitutePeriod = TimeSpan.FromMinutes(1);
@@ -22,6 +22,7 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     private volatile string? _problem = "No node has answered yet.";
     private volatile bool _isSubstituted;
     private volatile bool _hasEnded;
+    private volatile ReaderConnection? _narrowed;
 
     // Of the loop.
     private IFollowedRows? _rows;
@@ -29,8 +30,14 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     /// <summary>The keyspace that is read while the follower's own does not exist; null for none.</summary>
     public string? Substitute { get; init; }
 
+    /// <summary>True if the follower leaves out the addresses whose nodes do not hold its keyspace.</summary>
+    public bool SeeksHolder { get; init; }
+
+    /// <summary>The connection that is used now.</summary>
+    public ReaderConnection Connection => _narrowed ?? origin;
+
     /// <summary>The keyspace that is read now.</summary>
-    public KeyspaceClient Keyspace => connection.Keyspace(_isSubstituted ? Substitute! : keyspace);
+    public KeyspaceClient Keyspace => Connection.Keyspace(_isSubstituted ? Substitute! : keyspace);
 
     /// <summary>Requests for the same keys, which do not disturb those of the loop.</summary>
     public WatchRequests Requests => new(Keyspace, prefixes) { FirstRead = ReadOptions.Eventual };
@@ -39,10 +46,10 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     public string? Problem => Outage ?? _problem;
 
     /// <summary>Null while the follower is connected to a node.</summary>
-    public string? Outage => connection.Link is { Current: null } link ? $"It is not connected to a node. {link.Outage ?? _problem}".TrimEnd() : null;
+    public string? Outage => Connection.Link is { Current: null } link ? $"It is not connected to a node. {link.Outage ?? _problem}".TrimEnd() : null;
 
     /// <summary>Completes when a start need not wait any longer: no address answers, or a node keeps refusing or failing.</summary>
-    public Task Failed => Task.WhenAny(_failed.Task, connection.Link.Unreachable ?? _failed.Task);
+    public Task Failed => Task.WhenAny(_failed.Task, Connection.Link.Unreachable ?? _failed.Task);
 
     public bool HasEnded => _hasEnded;
 
@@ -58,7 +65,7 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
         }
     }
 
-    private TimeProvider Time => connection.Client.Requests.Time;
+    private TimeProvider Time => Connection.Client.Requests.Time;
 
     /// <summary>The reader has a cache file. To be called before <see cref="RunAsync"/>.</summary>
     /// <param name="rows">Exactly the rows at that cursor; null if they must be loaded.</param>
@@ -71,7 +78,7 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
     /// <summary>Ends when it is stopped, or when the connection is disposed. Never throws.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested && !connection.Client.Requests.IsClosed)
+        while (!stop.IsCancellationRequested && !Connection.Client.Requests.IsClosed)
         {
             // It ends the requests that a failed attempt leaves behind.
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -80,7 +87,7 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
             {
                 await AttemptAsync(attempt.Token).ConfigureAwait(false);
             }
-            catch (Exception) when (stop.IsCancellationRequested || connection.Client.Requests.IsClosed)
+            catch (Exception) when (stop.IsCancellationRequested || Connection.Client.Requests.IsClosed)
             {
                 break;
             }
@@ -153,12 +160,22 @@ internal sealed class Follower(ReaderConnection connection, string keyspace, Wat
         {
             return await BeginAtAsync(Substitute).ConfigureAwait(false);
         }
+        catch (QuicksilverException e) when (SeeksHolder && e.Code == QuicksilverErrorCode.KeyspaceNotHeld && Connection.Link.Current is { } node)
+        {
+            // After the last address, the next attempt starts at the first one again.
+            if ((_narrowed = Connection.Without(node.Gateway)) is null)
+            {
+                throw;
+            }
+
+            return await BeginAsync(stop).ConfigureAwait(false);
+        }
 
         async Task<(WatchRequests, WatchCursor, WatchAnswer)> BeginAtAsync(string name)
         {
             var requests = Requests with
             {
-                Keyspace = connection.Keyspace(name), TwoNodes = connection.Link is LinkPair pair ? new(pair) : null, Trouble = OnTrouble,
+                Keyspace = Connection.Keyspace(name), TwoNodes = Connection.Link is LinkPair pair ? new(pair) : null, Trouble = OnTrouble,
             };
             var (head, answer) = await requests.BeginAsync(stop).ConfigureAwait(false);
             _isSubstituted = name != keyspace;

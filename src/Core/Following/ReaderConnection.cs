@@ -10,6 +10,11 @@ namespace Quicksilver.Core;
 /// <param name="client">Makes the requests. It never writes.</param>
 internal sealed class ReaderConnection(QuicksilverClient client, ILink link) : IAsyncDisposable
 {
+    /// <summary>The connections that <see cref="Without"/> has opened; null after the disposal.</summary>
+    private Dictionary<string, ReaderConnection>? _narrower = [];
+    private readonly Lock _gate = new();
+    private Func<string, ReaderConnection?>? _openWithout;
+
     public QuicksilverClient Client => client;
 
     public ILink Link => link;
@@ -43,10 +48,36 @@ internal sealed class ReaderConnection(QuicksilverClient client, ILink link) : I
         return new(new(lease.Links.Reads, options, time, session: lease.Links.Session) { OwnedLinks = lease }, lease.Links.Reads)
         {
             Addresses = SharedLinks.AddressesOf(options),
+            _openWithout = gateway => options.Gateways.Where(other => GatewayAddress.Normalize(other) != gateway).ToList() is [_, ..] rest
+                && rest.Count < options.Gateways.Count ? Open(options.With(rest), shared, tokens, time, loggers) : null,
         };
     }
 
     public KeyspaceClient Keyspace(string name) => (KeyspaceClient)client.Keyspace(name);
 
-    public ValueTask DisposeAsync() => client.DisposeAsync();
+    /// <summary>
+    /// A connection to the other addresses, which ends with this one; null if there are none. The links of this connection stay with
+    /// their node, because other readers may share them.
+    /// </summary>
+    public ReaderConnection? Without(string gateway)
+    {
+        lock (_gate)
+        {
+            return _narrower is null ? null
+                : _narrower.TryGetValue(gateway, out var known) ? known
+                : _openWithout?.Invoke(gateway) is { } opened ? _narrower[gateway] = opened
+                : null;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        List<ReaderConnection> narrower;
+        lock (_gate)
+        {
+            (narrower, _narrower) = ([.. _narrower?.Values.AsEnumerable() ?? []], null);
+        }
+
+        await Task.WhenAll([client.DisposeAsync().AsTask(), .. narrower.Select(one => one.DisposeAsync().AsTask())]).ConfigureAwait(false);
+    }
 }

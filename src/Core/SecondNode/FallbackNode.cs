@@ -45,17 +45,20 @@ internal sealed class FallbackNode(
     {
         var answer = await fallback.Node.WatchAsync(keyspace, request, cancellation).AsTask().WaitOrAbandonAsync(fallback)
             .ConfigureAwait(false);
-        await Task.Delay(HeadStart, time, cancellation).ConfigureAwait(false);
+
+        // The pages of a bulk transaction follow an answer that has waited already.
+        await Task.Delay(request.Start.Length > 0 ? TimeSpan.Zero : HeadStart, time, cancellation).ConfigureAwait(false);
         var isOtherRing = answer.Context.Ring is { } ring && ring.Id != keyspace && ring.Name.Value == request.Name;
-        if (answer.Status != ReadStatus.Ok || isOtherRing)
+        if ((answer.Status != ReadStatus.Ok && answer.Rest.Length == 0) || isOtherRing)
         {
             return Withhold(answer);
         }
 
-        if (readers.Token?.Position.Covers(answer.To) != true)
+        var to = answer.Rest.Length > 0 ? answer.Context.Position : answer.To;
+        if (readers.Token?.Position.Covers(to) != true)
         {
             await AskFirstAsync().ConfigureAwait(false);
-            _lead = IsFirstPaused || _firstHealth?.Context.Position.Covers(answer.To) == true ? _lead : new(answer.To);
+            _lead = IsFirstPaused || _firstHealth?.Context.Position.Covers(to) == true ? _lead : new(to);
         }
 
         return IsFirstPaused ? Withhold(answer) : answer;

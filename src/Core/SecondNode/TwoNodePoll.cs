@@ -13,10 +13,35 @@ internal sealed class TwoNodePoll(LinkPair links)
     private Request? _second;
     private bool _isSecondCurrent;
 
+    /// <summary>The second node, if the last answer was from it.</summary>
+    private INodeCalls? _lead;
+
+    public enum RequestKind
+    {
+        /// <summary>A request that waits for changes at both nodes.</summary>
+        Poll,
+
+        /// <summary>A request for a page of a bulk transaction, which a node of another region may answer too.</summary>
+        Page,
+
+        /// <summary>Any other request.</summary>
+        Read,
+    }
+
     public bool HasSecond => links.Current is { } current && links.SecondForReader(current) is not null;
 
-    /// <summary>The second node, if it is in the region of the first one.</summary>
-    public INodeCalls? Neighbour => links.Current is { } current ? links.SpareFor(current)?.Node : null;
+    /// <summary>
+    /// The second node, if an attempt of a request is to go there; null for the first node. The two take turns, because either may have
+    /// the value or the log that the other lacks. A request that goes to one node only starts at the node that answered last.
+    /// </summary>
+    public INodeCalls? SecondFor(RequestKind kind, int attempt)
+    {
+        var second = links.Current is not { } current ? null
+            : kind == RequestKind.Page ? links.SecondForReader(current)
+            : links.SpareFor(current)?.Node;
+        var leads = kind != RequestKind.Poll && second == _lead;
+        return int.IsEvenInteger(attempt) == leads ? second : null;
+    }
 
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -27,8 +52,11 @@ internal sealed class TwoNodePoll(LinkPair links)
             return await send(node).ConfigureAwait(false);
         }
 
+        _lead = spare;
         if (_second?.Node == spare && _second.ChangesAfter(cursor) is { } arrived)
         {
+            // A bulk transaction whose pages have failed must not be announced again without a request.
+            _second = arrived.Rest.Length > 0 ? null : _second;
             return arrived;
         }
 
@@ -39,6 +67,7 @@ internal sealed class TwoNodePoll(LinkPair links)
             await (second is null ? Task.WhenAny(first.Answer) : Task.WhenAny(first.Answer, second.Answer)).ConfigureAwait(false);
             if (first.Answer.IsCompleted && first.Sender == send)
             {
+                _lead = null;
                 var answer = await first.Answer.ConfigureAwait(false);
                 return _isSecondCurrent && answer.Staleness != Staleness.None ? answer with { Staleness = Staleness.None } : answer;
             }
@@ -48,7 +77,7 @@ internal sealed class TwoNodePoll(LinkPair links)
                 // Only the first node's errors count: it decides whether the watch ends or fails.
                 var other = second.Answer.IsCompletedSuccessfully ? await second.Answer.ConfigureAwait(false) : null;
                 _isSecondCurrent = other is { Status: ReadStatus.Ok, Staleness: Staleness.None };
-                if (second.Sender == send && (_isSecondCurrent || other is { Status: ReadStatus.Ok, Changes.Length: > 0 }))
+                if (second.Sender == send && (_isSecondCurrent || other is { Status: ReadStatus.Ok, Changes.Length: > 0 } or { Rest.Length: > 0 }))
                 {
                     return other!;
                 }
@@ -94,8 +123,12 @@ internal sealed class TwoNodePoll(LinkPair links)
         {
             var continues = (cursor.Cluster, cursor.Keyspace, cursor.Position.History) == (After.Cluster, After.Keyspace, After.Position.History)
                 && cursor.Position.Revision >= After.Position.Revision;
-            return continues && Answer is { IsCompletedSuccessfully: true, Result: { Status: ReadStatus.Ok } answer }
-                && ReceivedChanges.From(answer, cursor.Position.Revision) is { Changes.Length: > 0 } changes ? changes : null;
+            return (continues && Answer.IsCompletedSuccessfully ? Answer.Result : null) switch
+            {
+                { Rest.Length: > 0 } bulk when cursor.Position.Revision.Next < bulk.Oldest => bulk,
+                { Status: ReadStatus.Ok } answer when ReceivedChanges.From(answer, cursor.Position.Revision) is { Changes.Length: > 0 } changes => changes,
+                _ => null,
+            };
         }
     }
 }

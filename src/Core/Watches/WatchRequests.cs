@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using static Quicksilver.Core.TwoNodePoll;
 
 namespace Quicksilver.Core;
 
@@ -93,7 +94,7 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
         {
             AcceptsMixedPages = true, AcceptsSharedPages = isShared,
         };
-        return ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation);
+        return ReadAsync(RequestKind.Read, (node, _) => node.ScanAsync(least.Keyspace, request), cancellation);
     }
 
     /// <inheritdoc cref="WatchMoved.FindAsync"/>
@@ -183,9 +184,11 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
             };
         }
 
+        var kind = start.Length > 0 ? RequestKind.Page : after is not null && maxWait == MaxWait ? RequestKind.Poll : RequestKind.Read;
         var answer = await ReadAsync(
-            (node, deadline) => TwoNodes is not null && after is not null && maxWait == MaxWait
-                ? TwoNodes.AskAsync(node, new(cluster, id, after.Value), one => Send(one, deadline))
+            kind,
+            (node, deadline) => TwoNodes is not null && kind == RequestKind.Poll
+                ? TwoNodes.AskAsync(node, new(cluster, id, after!.Value), one => Send(one, deadline))
                 : Send(node, deadline),
             cancellation).ConfigureAwait(false);
         if (answer.Status == ReadStatus.Ok)
@@ -197,15 +200,14 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
     }
 
     /// <summary>A read that stays in the history that it names. Returns Ok or a final refusal.</summary>
-    private Task<TAnswer> ReadAsync<TAnswer>(Func<INodeCalls, Deadline, ValueTask<TAnswer>> call, CancellationToken cancellation)
+    private Task<TAnswer> ReadAsync<TAnswer>(RequestKind kind, Func<INodeCalls, Deadline, ValueTask<TAnswer>> call, CancellationToken cancellation)
         where TAnswer : class, IReadAnswer
     {
         var attempts = 0;
         return TryAgainAsync(
             () =>
             {
-                // The second node of the region may have the value or the log that the first one lacks.
-                var (deadline, second) = (Client.Requests.Begin(), attempts++ % 2 == 1 ? TwoNodes?.Neighbour : null);
+                var (deadline, second) = (Client.Requests.Begin(), TwoNodes?.SecondFor(kind, attempts++));
                 return Client.Requests.ReadAsync(node => call(second ?? node, deadline), session: null, ReadOptions.Session, deadline, cancellation);
             },
             cancellation);

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Cluster;
@@ -43,6 +45,8 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
             await Task.WhenAll(withFallback.ServesAsync("new"), sameRing.ServesAsync("new"));
             await Eventually.TrueAsync(() => table.Current.ContainsKey("rows/new"), "the change in spite of a short deadline", Stop);
             await Task.WhenAll(alone.KeepsAsync("old", "cut off"), otherRing.KeepsAsync("old", "cut off"));
+            await WriteBulkAsync("cut");
+            await Eventually.TrueAsync(() => table.Current.ContainsKey($"bulk/{Limits.MaxMutations}"), "the pages of a bulk transaction", Stop);
             await WriteLargeAsync("cut", "padded");
             await withFallback.ServesAsync("new+padded");
 
@@ -83,6 +87,61 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
         }
 
         await Task.WhenAll(alone.ServesAsync("corrected"), withFallback.ServesAsync("corrected"));
+    }
+
+    [Fact]
+    public async Task Readers_need_their_paused_node_neither_for_a_bulk_transaction_nor_for_a_ring_nor_for_their_start()
+    {
+        await Task.WhenAll(cluster.CreateAsync("bulk"), cluster.CreateAsync("staged"));
+        await using var staged = await StartAppAsync("staged", cluster["us-1"], cluster["us"]);
+        await using var table = await staged.Client.Keyspace("bulk").OpenTableAsync<string>(new() { StartTimeout = Eventually.Deadline }, Stop);
+        await cluster.Live.RunAsync("replication pause --node us-1");
+        try
+        {
+            await using var writer = TableScenario.ClientAt(cluster["hub"].Url);
+            await writer.Catalog.CreateAsync("late", cancellation: Stop);
+            await cluster.WriteAsync("late", "first");
+            await WriteBulkAsync("bulk");
+            await cluster.Live.RunAsync("rollout set staged --ring us --ring eu --quiet 0 --bake 1h");
+            await cluster.WriteAsync("staged.next", "early");
+
+            await Eventually.TrueAsync(() => table.Current.ContainsKey($"bulk/{Limits.MaxMutations}"), "the pages of a bulk transaction", Stop);
+            await staged.ServesAsync("early");
+            await using var late = await StartAppAsync("late", cluster["us-1"], cluster["us"]);
+            await late.ServesAsync("first");
+        }
+        finally
+        {
+            await cluster.Live.RunAsync("replication resume --node us-1");
+        }
+    }
+
+    [Fact]
+    public async Task Settings_pass_by_a_node_that_does_not_hold_their_keyspace()
+    {
+        await Task.WhenAll(cluster.CreateAsync("held"), cluster.CreateAsync("lacked"));
+        Assert.True(Subscription.TryCreate(["held"], out var held, out _));
+        cluster.Live.Add("partial", like: "eu");
+        cluster.Live.Change("partial", settings => settings with { Region = RegionName.Parse("partial"), Keyspaces = held });
+        await cluster.Live.StartAsync("partial", Stop);
+        await cluster.Live.LevelAsync("partial", Stop);
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["ConnectionStrings:quicksilver"] = $"Endpoint={cluster["partial"].Url},{cluster["hub"].Url}";
+
+        builder.AddQuicksilverConfiguration("lacked", options => options.StartTimeout = Eventually.Deadline);
+        using var host = builder.Build();
+        await cluster.WriteAsync("lacked", "new");
+
+        await Eventually.TrueAsync(() => builder.Configuration.GetSection("settings:Served:new").Exists(), "the change", Stop);
+    }
+
+    /// <summary>The transaction is too large for one answer of a watch.</summary>
+    private async Task WriteBulkAsync(string keyspace)
+    {
+        await using var writer = TableScenario.ClientAt(cluster["hub"].Url);
+        var value = $"\"{new string('v', 200)}\"";
+        await writer.Keyspace(keyspace).CommitAsync(
+            [], [.. Enumerable.Range(0, Limits.MaxMutations + 1).Select(i => Mutation.Put($"bulk/{i}", value))], cancellation: Stop);
     }
 
     private async Task WriteLargeAsync(string keyspace, string version)
