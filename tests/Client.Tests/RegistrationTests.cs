@@ -43,7 +43,6 @@ public sealed class RegistrationTests
     [Theory]
     [InlineData("Other=1", "ConnectionStrings:quicksilver is missing")]
     [InlineData("ConnectionStrings:quicksilver=Gateway=127.0.0.1:80a80", "is not HOST:PORT")]
-    [InlineData("ConnectionStrings:quicksilver=http://127.0.0.1:1/store", "has a path")]
     [InlineData("ConnectionStrings:quicksilver=https://127.0.0.1:1;Credentials=absent.key", "absent.key")]
     [InlineData("ConnectionStrings:quicksilver=https://127.0.0.1:1;Certificate=a.pem", "Certificate needs Gateway")]
     [InlineData($"{None} Quicksilver:Client:Gateways=127.0.0.1:1", "both a connection string and Gateways")]

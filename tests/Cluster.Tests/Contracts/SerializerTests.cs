@@ -66,6 +66,8 @@ public sealed class SerializerTests : IDisposable
         Requirement, new GetManyRequest(Requirement, Bytes), new GetManyAnswer(ReadStatus.Overloaded, Context, Bytes, "problem"),
         new GetManyAnswer(ReadStatus.Ok, Context, default, null), new ScanRequest(Requirement, Bytes, Bytes, Bytes, 10, Bytes) { Flags = ScanFlags.KeysOnly | ScanFlags.Reverse, AcceptsMixedPages = true },
         new ScanRequest(default, default, default, default, 0, default), new ScanAnswer(ReadStatus.Invalid, Context, Bytes, Bytes, "problem"),
+        new ScanRequest(Requirement, Bytes, default, default, 10, default) { AcceptsSharedPages = true },
+        new ScanAnswer(ReadStatus.Ok, Context, Bytes, default, null) { RawLength = 7, ReadAt = new(4) },
         new WatchRequest(Requirement, Bytes, Position, 9, TimeSpan.FromSeconds(3)) { WithAuthors = true, MorePrefixes = Bytes }, new WatchRequest(default, default, null, 0, default),
         new WatchAnswer(ReadStatus.TooOld, Context, Bytes, Position, new(4), "problem") { Authors = Bytes, Guards = Bytes, HasMorePrefixes = true }, new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null),
         new HistoryRequest(Requirement, Bytes, HistoryFlags.Prefix, new(9), new(8), 7)
