@@ -14,12 +14,6 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <summary>A session that ended sooner by itself was no good: its gateway would be chosen again at once, and again.</summary>
     private static readonly TimeSpan MinLife = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// How long a session is held back that is not fit, while others are tried: the wrong answer of a node without data is worse than none. Beyond it,
-    /// it is used, and the search goes on: shorter than the default deadline of a call.
-    /// </summary>
-    private static readonly TimeSpan HoldBackFor = TimeSpan.FromSeconds(6);
-
     /// <summary>Pause after an unexpected error.</summary>
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
 
@@ -334,7 +328,7 @@ internal sealed partial class GatewayLink : ILink, IAsyncDisposable
                 var search = FindBetterAsync(probes, ended.Token);
                 if (_slot.Current != session)
                 {
-                    var left = HoldBackFor - _time.GetElapsedTime(since);
+                    var left = _policy.HoldBackFor - _time.GetElapsedTime(since);
                     await Task.WhenAny(search, DelayAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, ended.Token)).ConfigureAwait(false);
                 }
 

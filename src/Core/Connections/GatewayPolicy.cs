@@ -24,6 +24,12 @@ internal class GatewayPolicy(Func<IReadOnlyList<string>> gateways, TimeProvider 
     /// <summary>How long a session is kept for the calls on it after a better one was found.</summary>
     public virtual TimeSpan DrainFor => TimeSpan.Zero;
 
+    /// <summary>
+    /// How long a session that is not fit is held back while others are tried: the wrong answer of a node without data is worse than none.
+    /// After that it is used, and the search goes on. The time is shorter than the default deadline of a call.
+    /// </summary>
+    public virtual TimeSpan HoldBackFor => TimeSpan.FromSeconds(6);
+
     /// <summary>The gateways to try now, best first.</summary>
     public virtual IReadOnlyList<string> Order()
     {

@@ -47,6 +47,9 @@ internal sealed partial class ReadinessPolicy(
     /// <summary>Longer than any call may take.</summary>
     public override TimeSpan DrainFor => TimeSpan.FromSeconds(15);
 
+    /// <summary>A paused node has data, so the search for another one must leave most of a reader's start time.</summary>
+    public override TimeSpan HoldBackFor => _leavesPaused ? TimeSpan.FromSeconds(1) : base.HoldBackFor;
+
     /// <inheritdoc/>
     public override async Task<bool> IsFitAsync(LinkSession session, bool isUsed, CancellationToken stop)
     {

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Core;
 
 /// <summary>
-/// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or a silent one.
+/// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or a silent or paused node.
 /// The first link still chooses its gateway by the order of preference. Owns its links. Safe for concurrent use.
 /// </summary>
 /// <param name="isTransferring">True while parts of large values are on their way. A ping may then wait behind them.</param>
@@ -47,7 +47,8 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
     private long? _droppedAt;
 
     /// <inheritdoc/>
-    public LinkSession? Current => first.Current is { } own && !ReferenceEquals(own, _silent) ? own : spare.Current ?? first.Current;
+    public LinkSession? Current =>
+        first.Current is { } own && !ReferenceEquals(own, _silent) && !spare.IsFirstPaused ? own : spare.Current ?? first.Current;
 
     /// <inheritdoc/>
     public string? Outage => Current is null ? first.Outage : null;

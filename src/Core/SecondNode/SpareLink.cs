@@ -40,8 +40,8 @@ internal sealed partial class SpareLink(
     private volatile FallbackNode? _fallback;
     private long _roundTripTicks;
 
-    // Of the loop.
-    private NodeHealth? _firstHealth;
+    // Written by the loop.
+    private volatile NodeHealth? _firstHealth;
 
     private enum Candidate
     {
@@ -64,6 +64,9 @@ internal sealed partial class SpareLink(
 
     /// <summary>The session, or null while there is none.</summary>
     public LinkSession? Current => _session is { Lost.IsCancellationRequested: false } session ? session : null;
+
+    /// <summary>True if the node of the first link was paused at the last inspection.</summary>
+    public bool IsFirstPaused => _firstHealth?.Staleness == Staleness.Paused;
 
     /// <summary>The shortest time in which the node has answered a ping.</summary>
     public TimeSpan RoundTrip => new(Volatile.Read(ref _roundTripTicks));

@@ -32,15 +32,18 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
     private readonly Dictionary<string, string> _notReady = [];
     private readonly Dictionary<string, ClusterUuid> _clusters = [];
     private readonly List<TestConnection> _opened = [];
-    private readonly GatewayLink _link;
+    private readonly HashSet<string> _paused = [];
+    private GatewayLink _link;
     private ClusterUuid _own = Cluster;
     private string? _replaced;
 
-    public SeveralGatewaysTests() => _link = new(
+    public SeveralGatewaysTests() => _link = NewLink(isOfReaders: false);
+
+    private GatewayLink NewLink(bool isOfReaders) => new(
         new() { Gateways = Gateways, RetryPeriod = LookPeriod },
         new ReadinessPolicy(Gateways, ReturnAfter, session => AskAsync(session.Gateway), Own, new Middle(), _time, NullLogger.Instance)
         {
-            IsReplaced = context => _replaced is not null && context.WriteGateway == _replaced,
+            IsReplaced = context => _replaced is not null && context.WriteGateway == _replaced, StaysWhenPaused = isOfReaders,
         },
         new TestDialer(this), _time, NullLoggerFactory.Instance);
 
@@ -68,7 +71,10 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
     {
         lock (_gate)
         {
-            return new(new(_clusters.GetValueOrDefault(gateway, Cluster), default, default, gateway), _notReady.GetValueOrDefault(gateway));
+            return new(new(_clusters.GetValueOrDefault(gateway, Cluster), default, default, gateway), _notReady.GetValueOrDefault(gateway))
+            {
+                Staleness = _paused.Contains(gateway) ? Staleness.Paused : Staleness.None,
+            };
         }
     }
 
@@ -263,6 +269,30 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
         Assert.False(first.Lost.IsCancellationRequested);
         Change(() => _notReady.Remove("a:1"));
         await AtAsync("a:1");
+    }
+
+    [Fact]
+    public async Task Readers_start_beside_a_paused_node_and_return_only_after_its_pause()
+    {
+        _link = NewLink(isOfReaders: true);
+        _paused.Add("a:1");
+        _link.Start();
+        await AtAsync("b:1");
+        await StayAsync("b:1", 3 * ReturnAfter);
+        Change(_paused.Clear);
+        await AtAsync("a:1");
+    }
+
+    [Fact]
+    public async Task Readers_start_at_a_paused_node_in_time_while_the_others_are_silent()
+    {
+        _link = NewLink(isOfReaders: true);
+        _paused.Add("a:1");
+        _silent.UnionWith(["b:1", "c:1"]);
+        var began = _time.GetTimestamp();
+        _link.Start();
+        await AtAsync("a:1");
+        Assert.InRange(_time.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(5));
     }
 
     [Fact]

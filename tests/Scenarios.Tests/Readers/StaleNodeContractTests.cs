@@ -90,25 +90,26 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
     }
 
     [Fact]
-    public async Task Readers_need_their_paused_node_neither_for_a_bulk_transaction_nor_for_a_ring_nor_for_their_start()
+    public async Task Readers_need_their_paused_node_neither_for_a_bulk_transaction_nor_for_a_ring_nor_for_a_reload()
     {
-        await Task.WhenAll(cluster.CreateAsync("bulk"), cluster.CreateAsync("staged"));
+        await Task.WhenAll(cluster.CreateAsync("bulk"), cluster.CreateAsync("staged"), cluster.CreateAsync("reloaded"));
+        await using var reloaded = await StartAppAsync("reloaded", cluster["us-1"], cluster["us"]);
         await using var staged = await StartAppAsync("staged", cluster["us-1"], cluster["us"]);
         await using var table = await staged.Client.Keyspace("bulk").OpenTableAsync<string>(new() { StartTimeout = Eventually.Deadline }, Stop);
         await cluster.Live.RunAsync("replication pause --node us-1");
         try
         {
-            await using var writer = TableScenario.ClientAt(cluster["hub"].Url);
-            await writer.Catalog.CreateAsync("late", cancellation: Stop);
-            await cluster.WriteAsync("late", "first");
+            await using var admin = cluster.Live.Connect("hub");
+            await admin.Catalog.DeleteAsync("reloaded", Stop);
+            await admin.Catalog.UndeleteAsync("reloaded", null, null, Stop);
+            await cluster.WriteAsync("reloaded", "new");
             await WriteBulkAsync("bulk");
             await cluster.Live.RunAsync("rollout set staged --ring us --ring eu --quiet 0 --bake 1h");
             await cluster.WriteAsync("staged.next", "early");
 
             await Eventually.TrueAsync(() => table.Current.ContainsKey($"bulk/{Limits.MaxMutations}"), "the pages of a bulk transaction", Stop);
             await staged.ServesAsync("early");
-            await using var late = await StartAppAsync("late", cluster["us-1"], cluster["us"]);
-            await late.ServesAsync("first");
+            await reloaded.ServesAsync("new");
         }
         finally
         {
