@@ -105,7 +105,7 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
         var keyspace = client.Keyspace(name);
         await Eventually.TrueAsync(
             async () => await keyspace.GetAsync("absent", cancellation: Stop) is null
-                && log.Has(passesUpgrade ? "are sent as frames" : "a proxy does not pass upgrades"),
+                && (passesUpgrade ? log.Has("are sent as frames") : log.Has("sent by gRPC") && log.Has("a proxy does not pass upgrades")),
             "the upgrade", Stop);
 
         foreach (var value in new[] { "small", new string('x', 300_000) })

@@ -45,9 +45,8 @@ internal sealed class ConfigurationCaller(NodeAddress at, Identity identity) : I
         catch (InvalidOperationException e)
         {
             bool Says(string text) => e.Message.Contains(text, StringComparison.Ordinal);
-            var code = Says("Status 401") ? QuicksilverErrorCode.CredentialsNeeded
-                : Says("Status 503") ? QuicksilverErrorCode.Unavailable
-                : Says("Status") ? QuicksilverErrorCode.Unspecified
+            var code = Says("refuses the credentials") ? QuicksilverErrorCode.CredentialsNeeded
+                : Says("answers that it is unavailable") || Says("does not keep its value") ? QuicksilverErrorCode.Unavailable
                 : QuicksilverErrorCode.OutcomeUnknown;
             throw new QuicksilverException(code, e.Message);
         }
