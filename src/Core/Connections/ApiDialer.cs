@@ -185,7 +185,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             }
 
             var (isUrl, ended) = (GatewayAddress.IsUrl(gateway), limit?.Start() ?? stop);
-            if (limit is not null && _options is { UseFrames: true, StartsWithFrames: true } && _probed.IsKeeping && !_silentToFrames.TryRemove(gateway, out _))
+            if (limit is not null && _options is { UseFrames: true, StartsWithFrames: true } && _probed.IsKeeping
+                && !_silentToFrames.TryRemove(gateway, out _))
             {
                 // An application needs frames anyway, and any other connection would cost both sides a second handshake.
                 connection = new(null, NewFrames(gateway, NewPool(gateway, followsRedirects: false, accepted, limit), isProbe: true));

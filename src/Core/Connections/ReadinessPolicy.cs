@@ -78,7 +78,7 @@ internal sealed partial class ReadinessPolicy(
 
         (_problem, _isCutOff) = (problem, health.Staleness == Staleness.CutOff);
 
-        // Readers start at a node that is not paused, if the region has one. Later, their second node passes by a pause.
+        // Readers start at a node that is not paused, if the region has one. During a later pause, their second node takes over.
         _leavesPaused = StaysWhenPaused && !isUsed && problem is null && health.Staleness == Staleness.Paused;
         return problem is null && !_leavesPaused;
     }

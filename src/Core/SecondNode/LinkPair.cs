@@ -6,8 +6,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Core;
 
 /// <summary>
-/// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or a silent or paused node.
-/// The first link still chooses its gateway by the order of preference. Owns its links. Safe for concurrent use.
+/// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or while its node
+/// is silent or paused. The first link still chooses its gateway by the order of preference. Owns its links. Safe for concurrent use.
 /// </summary>
 /// <param name="isTransferring">True while parts of large values are on their way. A ping may then wait behind them.</param>
 internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<bool> isTransferring, TimeProvider time, ILogger logger) : ILink
