@@ -11,9 +11,6 @@ namespace Quicksilver.Core;
 internal sealed class HeapGuard(IHeap heap, TimeProvider time) : IDisposable
 {
     private const long MinReserveBytes = 10 << 20;
-
-    /// <summary>The limit counts committed memory. In a small heap, partly filled regions of the collector take a large share of it.</summary>
-    private const long SmallHeapReserveBytes = 24 << 20;
     private const long MinStepBytes = 2 << 20;
 
     /// <summary>The parsed rows of all pages that wait for their measurement fit into this.</summary>
@@ -25,8 +22,7 @@ internal sealed class HeapGuard(IHeap heap, TimeProvider time) : IDisposable
     private readonly long _stepBytes = Math.Max(MinStepBytes, heap.LimitBytes / 100);
 
     /// <summary>Stays free for the application's requests, for pages in flight and for the collector itself.</summary>
-    private readonly long _reserveBytes =
-        Math.Max(Math.Clamp(heap.LimitBytes / 10, MinReserveBytes, SmallHeapReserveBytes), heap.LimitBytes / 20);
+    private readonly long _reserveBytes = Math.Max(MinReserveBytes, heap.LimitBytes / 20);
     private long _unpublishedBytes;
     private long _grownBytes;
     private long _claimedBytes;
@@ -119,6 +115,6 @@ internal sealed class HeapGuard(IHeap heap, TimeProvider time) : IDisposable
     private bool Fits(long bytes)
     {
         var most = heap.LimitBytes - bytes - (heap.ClaimedBytes - _claimedBytes);
-        return heap.UsedBytes <= most || heap.MeasureLiveBytes() <= most;
+        return heap.UsedBytes <= most || heap.Collect() <= most;
     }
 }

@@ -6,7 +6,7 @@ internal interface IHeap
     /// <summary>By default, 75 % of a container's memory limit, or else the memory of the machine.</summary>
     long LimitBytes { get; }
 
-    /// <summary>Includes garbage.</summary>
+    /// <summary>What counts against the limit: also garbage, and the unused parts of the collector's regions.</summary>
     long UsedBytes { get; }
 
     /// <summary>What the tables of the process are about to take.</summary>
@@ -15,8 +15,8 @@ internal interface IHeap
     /// <param name="bytes">Negative to give a claim back.</param>
     void Claim(long bytes);
 
-    /// <summary>Collects all garbage, which pauses the application.</summary>
-    long MeasureLiveBytes();
+    /// <summary>Returns <see cref="UsedBytes"/> after freeing all that can be freed, which pauses the application.</summary>
+    long Collect();
 }
 
 internal sealed class ProcessHeap : IHeap
@@ -27,13 +27,23 @@ internal sealed class ProcessHeap : IHeap
 
     public long LimitBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
+    /// <summary>What was committed after the last collection, and what has been allocated since.</summary>
+    public long UsedBytes
+    {
+        get
+        {
+            var last = GC.GetGCMemoryInfo();
+            var allocated = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
+            return last.TotalCommittedBytes + Math.Max(0, allocated);
+        }
+    }
 
     public void Claim(long bytes) => Interlocked.Add(ref s_claimedBytes, bytes);
 
-    public long MeasureLiveBytes()
+    public long Collect()
     {
-        GC.Collect();
+        // Only this mode gives free regions back at once.
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
         return UsedBytes;
     }
 }

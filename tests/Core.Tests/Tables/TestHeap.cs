@@ -16,5 +16,5 @@ internal sealed class TestHeap : IHeap
 
     public void Claim(long bytes) => ClaimedBytes += bytes;
 
-    public long MeasureLiveBytes() => LiveBytes;
+    public long Collect() => LiveBytes;
 }
