@@ -5,7 +5,10 @@ namespace Quicksilver.Core;
 /// <summary>Turns the connection string or the URLs of a client's options into gateways and an identity.</summary>
 internal static class ClientAddresses
 {
-    /// <summary>Returns options whose gateways are <c>host:port</c>, or URLs if they have a path. Throws <see cref="ArgumentException"/> for invalid ones.</summary>
+    /// <summary>
+    /// Returns options whose gateways are <c>host:port</c>, or URLs if they have a path. Throws <see cref="ArgumentException"/> for
+    /// invalid ones.
+    /// </summary>
     public static QuicksilverClientOptions Resolve(QuicksilverClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);

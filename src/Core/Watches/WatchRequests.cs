@@ -132,7 +132,10 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
         return null;
     }
 
-    /// <summary>What a watch ends with if a large value or the keyspace is gone. Throws where that is not the reason, but who reads has no right to it any more.</summary>
+    /// <summary>
+    /// Returns the last event of a watch whose large value or keyspace is gone. Throws if the true cause is that the reader has lost
+    /// its right.
+    /// </summary>
     public async Task<WatchEvent> EndAsync(WatchCursor before, QuicksilverException gone, CancellationToken cancellation)
     {
         // Only a watch knows its keyspace by what it was: for other reads one that was deleted, replaced or is for others now is all the same.
@@ -266,7 +269,9 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
                 changed = changed with
                 {
                     CommittedAt = DateTimeOffset.FromUnixTimeMilliseconds(authors.ReadVarint()),
-                    Principal = authors.ReadBytes(Names.MaxLength, "the principal's length") is { IsEmpty: false } name ? System.Text.Encoding.ASCII.GetString(name) : null,
+                    Principal = authors.ReadBytes(Names.MaxLength, "the principal's length") is { IsEmpty: false } name
+                        ? System.Text.Encoding.ASCII.GetString(name)
+                        : null,
                 };
             }
 

@@ -79,6 +79,32 @@ public sealed class ApiDialerTests : IDisposable
         Assert.False(StandsStill());
     }
 
+    [Fact]
+    public async Task After_a_request_for_frames_without_an_answer_the_next_probe_is_a_single_call()
+    {
+        var (time, loggers) = (new FakeTimeProvider(TimeProvider.System.GetUtcNow()), NullLoggerFactory.Instance);
+        var options = new GatewayLinkOptions { Gateways = [_found.Gateway!], StartsWithFrames = true };
+        using var dialer = new ApiDialer(options, new FixedToken("token", Uri.UriSchemeHttps, new([], time)), time, loggers);
+
+        // Frames are an upgrade of HTTP/1.1, and gRPC offers HTTP/2 in the first message of TLS.
+        static async Task<bool> OffersHttp2Async(Socket accepted)
+        {
+            var hello = new byte[16 << 10];
+            var length = await accepted.ReceiveAsync(hello, Stop);
+            return hello.AsSpan(0, length).IndexOf("\u0000\u0003\u0002h2"u8) >= 0;
+        }
+
+        var finding = dialer.FindAsync(options.Gateways, Stop);
+        using var first = await _port.AcceptSocketAsync(Stop);
+        Assert.False(await OffersHttp2Async(first));
+        time.Advance(options.ProbeTimeout * ProbeLimit.MaxPatience);
+        Assert.Contains("no answer in time", (await finding).Problem, StringComparison.Ordinal);
+
+        dialer.FindAsync(options.Gateways, Stop).ObserveException();
+        using var second = await _port.AcceptSocketAsync(Stop);
+        Assert.True(await OffersHttp2Async(second));
+    }
+
     [Fact(Explicit = true)]
     public async Task A_silent_connection_that_no_heartbeat_takes_ends_within_ten_seconds()
     {
