@@ -33,7 +33,8 @@ internal sealed class KeyspaceSource(SourcePlan plan, Func<KeyspaceState, Applie
     /// <summary>The problem of the follower, with the address that it concerns; null for none.</summary>
     private string? Trouble => _running?.Follower is { Problem: { } problem } follower ? follower.Outage ?? WithAddress(problem) : null;
 
-    private string WithAddress(string problem) => _running!.Follower.Connection.Link.Current is { } node ? $"{node.Gateway}: {problem}" : problem;
+    private string WithAddress(string problem) =>
+        _running!.Follower.Connection.Link.Current is { } node ? $"{node.Gateway}: {problem}" : problem;
 
     /// <summary>Blocks until the consumer has a state. If it throws, the source is disposed.</summary>
     public void Start()

@@ -46,7 +46,8 @@ internal sealed class Follower(ReaderConnection origin, string keyspace, WatchPr
     public string? Problem => Outage ?? _problem;
 
     /// <summary>Null while the follower is connected to a node.</summary>
-    public string? Outage => Connection.Link is { Current: null } link ? $"It is not connected to a node. {link.Outage ?? _problem}".TrimEnd() : null;
+    public string? Outage =>
+        Connection.Link is { Current: null } link ? $"It is not connected to a node. {link.Outage ?? _problem}".TrimEnd() : null;
 
     /// <summary>Completes when a start need not wait any longer: no address answers, or a node keeps refusing or failing.</summary>
     public Task Failed => Task.WhenAny(_failed.Task, Connection.Link.Unreachable ?? _failed.Task);
@@ -160,7 +161,8 @@ internal sealed class Follower(ReaderConnection origin, string keyspace, WatchPr
         {
             return await BeginAtAsync(Substitute).ConfigureAwait(false);
         }
-        catch (QuicksilverException e) when (SeeksHolder && e.Code == QuicksilverErrorCode.KeyspaceNotHeld && Connection.Link.Current is { } node)
+        catch (QuicksilverException e)
+            when (SeeksHolder && e.Code == QuicksilverErrorCode.KeyspaceNotHeld && Connection.Link.Current is { } node)
         {
             // After the last address, the next attempt starts at the first one again.
             if ((_narrowed = Connection.Without(node.Gateway)) is null)

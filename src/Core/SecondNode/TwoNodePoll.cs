@@ -77,7 +77,8 @@ internal sealed class TwoNodePoll(LinkPair links)
                 // Only the first node's errors count: it decides whether the watch ends or fails.
                 var other = second.Answer.IsCompletedSuccessfully ? await second.Answer.ConfigureAwait(false) : null;
                 _isSecondCurrent = other is { Status: ReadStatus.Ok, Staleness: Staleness.None };
-                if (second.Sender == send && (_isSecondCurrent || other is { Status: ReadStatus.Ok, Changes.Length: > 0 } or { Rest.Length: > 0 }))
+                var hasChanges = other is { Status: ReadStatus.Ok, Changes.Length: > 0 } or { Rest.Length: > 0 };
+                if (second.Sender == send && (_isSecondCurrent || hasChanges))
                 {
                     return other!;
                 }
@@ -123,10 +124,16 @@ internal sealed class TwoNodePoll(LinkPair links)
         {
             var continues = (cursor.Cluster, cursor.Keyspace, cursor.Position.History) == (After.Cluster, After.Keyspace, After.Position.History)
                 && cursor.Position.Revision >= After.Position.Revision;
-            return (continues && Answer.IsCompletedSuccessfully ? Answer.Result : null) switch
+            if (!continues || !Answer.IsCompletedSuccessfully)
             {
-                { Rest.Length: > 0 } bulk when cursor.Position.Revision.Next < bulk.Oldest => bulk,
-                { Status: ReadStatus.Ok } answer when ReceivedChanges.From(answer, cursor.Position.Revision) is { Changes.Length: > 0 } changes => changes,
+                return null;
+            }
+
+            var (answer, after) = (Answer.Result, cursor.Position.Revision);
+            return answer switch
+            {
+                { Rest.Length: > 0 } when after.Next < answer.Oldest => answer,
+                { Status: ReadStatus.Ok } when ReceivedChanges.From(answer, after) is { Changes.Length: > 0 } changes => changes,
                 _ => null,
             };
         }

@@ -43,7 +43,7 @@ internal sealed class ProcessHeap : IHeap
     public long Collect()
     {
         // Only this mode gives free regions back at once.
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         return UsedBytes;
     }
 }

@@ -162,7 +162,8 @@ internal sealed class TableReader<T> : IReader
     {
         // A load or a replay that makes progress is waited for, as without a file.
         var failed = Task.WhenAny(_follower.Failed, Refused);
-        for (var left = _options.StartTimeout; left > TimeSpan.Zero && !failed.IsCompleted && _served is null && !stop.IsCancellationRequested;)
+        var left = _options.StartTimeout;
+        while (left > TimeSpan.Zero && !failed.IsCompleted && _served is null && !stop.IsCancellationRequested)
         {
             await ((Task)failed).WaitAsync(left, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             left = _options.StartTimeout - SinceProgress;
@@ -328,7 +329,8 @@ internal sealed class TableReader<T> : IReader
         /// <summary>When the cache file last got these rows; null if it has others.</summary>
         public long? WrittenAt { get; set; }
 
-        public Action Prepare(RowBlock page) => table.Prepare(page) + cached?.Prepare(page) + (() => reader.OnProgress(Loaded += page.Count));
+        public Action Prepare(RowBlock page) =>
+            table.Prepare(page) + cached?.Prepare(page) + (() => reader.OnProgress(Loaded += page.Count));
 
         public void Apply(RowBlock changes, bool endsRevision)
         {

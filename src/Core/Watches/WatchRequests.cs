@@ -203,7 +203,8 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
     }
 
     /// <summary>A read that stays in the history that it names. Returns Ok or a final refusal.</summary>
-    private Task<TAnswer> ReadAsync<TAnswer>(RequestKind kind, Func<INodeCalls, Deadline, ValueTask<TAnswer>> call, CancellationToken cancellation)
+    private Task<TAnswer> ReadAsync<TAnswer>(
+        RequestKind kind, Func<INodeCalls, Deadline, ValueTask<TAnswer>> call, CancellationToken cancellation)
         where TAnswer : class, IReadAnswer
     {
         var attempts = 0;
