@@ -188,12 +188,24 @@ internal sealed record WatchRequests(KeyspaceClient Keyspace, WatchPrefixes Pref
         }
 
         var kind = start.Length > 0 ? RequestKind.Page : after is not null && maxWait == MaxWait ? RequestKind.Poll : RequestKind.Read;
-        var answer = await ReadAsync(
+        Task<WatchAnswer> Ask() => ReadAsync(
             kind,
             (node, deadline) => TwoNodes is not null && kind == RequestKind.Poll
                 ? TwoNodes.AskAsync(node, new(cluster, id, after!.Value), one => Send(one, deadline))
                 : Send(node, deadline),
-            cancellation).ConfigureAwait(false);
+            cancellation);
+
+        WatchAnswer answer;
+        try
+        {
+            answer = await Ask().ConfigureAwait(false);
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.CredentialsNeeded && kind == RequestKind.Poll)
+        {
+            // The request may have waited with a key that has been replaced since. A new one has the present key.
+            answer = await Ask().ConfigureAwait(false);
+        }
+
         if (answer.Status == ReadStatus.Ok)
         {
             Client.SessionState.Learn(answer.Context, answer.To);

@@ -19,6 +19,45 @@ public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Error;
     }
 
+    /// <summary>Counts how often the application has read its credentials again.</summary>
+    private sealed class Looks : TimeProvider
+    {
+        private int _count;
+
+        public int Count => Volatile.Read(ref _count);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            period != PeerTransport.LookPeriod ? base.CreateTimer(callback, state, dueTime, period) : base.CreateTimer(
+                _ =>
+                {
+                    callback(state);
+                    Interlocked.Increment(ref _count);
+                },
+                state, dueTime / 20, period / 20);
+    }
+
+    [Fact]
+    public async Task Reports_go_on_after_the_key_was_replaced_by_the_guide()
+    {
+        await node.PutAsync("rotated", ("k", "1"));
+        var (file, old, looks) = (node.PathOf("rotated.key"), node.PathOf("rotated.old"), new Looks());
+        await node.QsAsync("access", "add", "rotated", "--read", "rotated", "--output", file);
+        using var app = new App($"Endpoint=https://127.0.0.1:{node.Port};Credentials={file}", "rotated", options => options.Time = looks);
+        await node.QsAsync("readers", "rotated", "--wait", "60");
+
+        File.Copy(file, old);
+        await node.QsAsync("access", "key", "rotated", "--output", $"{file}.new");
+        File.Move($"{file}.new", file, overwrite: true);
+        var before = looks.Count;
+        await app.UntilAsync(() => looks.Count > before + 2);
+        await node.QsAsync("access", "remove-key", "rotated", old);
+        await node.PutAsync("rotated", ("k", "2"));
+
+        await node.QsAsync("readers", "rotated", "--wait", "60");
+        Assert.Equal("2", app.Settings["k"]);
+        Assert.DoesNotContain("Cannot", app.Log);
+    }
+
     [Fact]
     public async Task Token_is_renewed_and_a_lost_right_keeps_the_state()
     {
