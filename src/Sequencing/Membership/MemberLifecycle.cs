@@ -147,6 +147,7 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
                 InForming();
                 break;
             case LifecycleState.Forming or LifecycleState.AwaitingApproval:
+            case LifecycleState.Learner when _facts.Members.Invited.Any(approved => approved.Node == self.Node && approved != self):  // T20
                 Enter(LifecycleState.AwaitingApproval, new AskLeader());
                 break;
             case LifecycleState.Copying:
