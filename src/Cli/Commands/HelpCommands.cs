@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.CommandLine.Invocation;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -14,8 +16,21 @@ internal static class HelpCommands
             (parsed, run) => QsCommand.RunAsync([.. parsed.GetValue(words) ?? [], "--help"], run.Around));
     }
 
+    public sealed class VersionAction : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            parseResult.InvocationConfiguration.Output.WriteLine(BuildVersion.Text);
+            return ExitCodes.Ok;
+        }
+    }
+
     public static Command Version(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) =>
-        add(new Verb("version", Needs.Local, "Prints the version of qs", "qs version"), (_, run) => QsCommand.RunAsync(["--version"], run.Around));
+        add(
+            new Verb("version", Needs.Local, "Prints the version and the commit of qs", "qs version"),
+            (_, run) => QsCommand.RunAsync(["--version"], run.Around));
 
     public static Command Completion(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {

@@ -19,7 +19,7 @@ internal static class StatusCommand
         return add(
             new Verb(
                 "status", Needs.See,
-                "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status",
+                "Shows every node that can be reached: role, leader, revision, upstream, lag, version, state", "qs status",
                 "qs status --disk", "qs status --json") { disk },
             (parsed, run) => RunAsync(run, parsed.GetValue(disk)));
     }
@@ -59,9 +59,18 @@ internal static class StatusCommand
             return ExitCodes.Unavailable;
         }
 
+        if (inspection.Nodes.All(HasNoBackup))
+        {
+            await run.Errors.WriteLineAsync("qs: note: None of these nodes knows of a backup. Schedule 'qs backup': see docs/backup.md.");
+        }
+
         await NameOpenRulesAsync(run);
         return ExitCodes.Ok;
     }
+
+    /// <summary>A node of version 0.7 does not tell, and a development cluster needs none.</summary>
+    private static bool HasNoBackup(NodeStatus node) =>
+        node is { BackupAge: null, SupportedFeatureLevel: >= FeatureLevels.BulkTransactions, Setup: not SetupAdvice.Development };
 
     private static async Task NameOpenRulesAsync(Invocation run)
     {
@@ -81,7 +90,8 @@ internal static class StatusCommand
     private static void WriteTable(Invocation run, IReadOnlyList<NodeStatus> nodes)
     {
         var table = new TextTable(
-            ("node", 0), ("role", 5), ("region", 6), ("raft", 2), ("revision", 1), ("source", 7), ("behind", 4), ("lag", 3), ("up", 9), ("disk free", 8), ("state", 0));
+            ("node", 0), ("role", 5), ("region", 6), ("raft", 2), ("revision", 1), ("source", 7), ("behind", 4), ("lag", 3), ("up", 10),
+            ("disk free", 9), ("version", 8), ("state", 0));
         foreach (var node in nodes)
         {
             table.Add(
@@ -93,6 +103,7 @@ internal static class StatusCommand
                 WriteReach.ShownLag(node.Lag, node.LagRevisions) is { } lag ? $"{lag.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s" : "?",
                 Duration(node.Uptime),
                 node.FreeBytes is { } free ? $"{free / (1 << 30)} GiB" : "?",
+                node.Version,
                 node.State + (node.Keyspaces is null ? "" : $"; holds {string.Join(", ", node.Keyspaces)}")
                     + (node.Shards is { Owned.Length: > 0 } shards ? $"; {shards.Complete.Length} of {shards.Owned.Length} shards complete" : ""));
         }

@@ -175,7 +175,8 @@ internal static class Diagnosis
         {
             yield return Say(
                 ProblemKind.MemberNotJoined, HealthLevel.Attention,
-                $"{joining} cannot join the hub.{ports.Of(joining)} Open that port between the hub machines.",
+                $"{joining} cannot join the hub.{ports.Of(joining)} Open that port between the hub machines."
+                + (setup == SetupAdvice.Joined ? " If the address is wrong, repeat join on its machine with the right --address." : ""),
                 "a-port-is-closed") with { Subject = joining };
         }
 

@@ -70,6 +70,11 @@ internal static class NodeStatusJson
             json.WriteNumber("featureLevel", node.FeatureLevel);
         }
 
+        if (node.BackupAge is { } backup)
+        {
+            json.WriteNumber("backupAgeSeconds", Math.Round(backup.TotalSeconds));
+        }
+
         json.WriteNumber("uptimeSeconds", Math.Round(node.Uptime.TotalSeconds, 1));
         if (node.FreeBytes is { } free)
         {

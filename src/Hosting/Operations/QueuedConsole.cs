@@ -66,7 +66,9 @@ internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> optio
                 entry.LogLevel, entry.Category, entry.EventId, entry.State, entry.Exception,
                 (state, exception) => Terminal.Lines(format(state, exception))),
             _scopes, text);
-        queue.Offer(entry.LogLevel >= _firstOfErrors ? Console.Error : Console.Out, text.ToString());
+        var (stream, journal) = entry.LogLevel >= _firstOfErrors ? (Console.Error, Journal.Errors) : (Console.Out, Journal.Output);
+        var hasPriority = _formatter.Name == ConsoleFormatterNames.Systemd;
+        queue.Offer(stream, hasPriority ? text.ToString() : journal.Mark(entry.LogLevel, text.ToString()));
     }
 
     [LoggerMessage(1, LogLevel.Warning, "{Count} log lines were dropped, because standard error did not take them. Check the program or the disk that receives the log")]

@@ -9,6 +9,7 @@ using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 using Quicksilver.Core;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -33,7 +34,7 @@ internal static partial class Telemetry
     public static partial void LogIgnored(ILogger logger, string variable, string why);
 
     private static ResourceBuilder ResourceOf(string instance) => ResourceBuilder.CreateEmpty()
-        .AddService("quicksilver", serviceVersion: typeof(Telemetry).Assembly.GetName().Version?.ToString(3), serviceInstanceId: instance)
+        .AddService("quicksilver", serviceVersion: BuildVersion.Text, serviceInstanceId: instance)
         .AddTelemetrySdk()
 
         // Last: what the operator says counts.

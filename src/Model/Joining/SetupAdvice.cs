@@ -11,6 +11,8 @@ internal static class SetupAdvice
 
     public const string Chart = "chart";
 
+    public const string Development = "development";
+
     public static string AddMember(string? setup) => setup switch
     {
         Joined => "run 'qs invite --hub' on a hub machine, and the command that it prints on a new machine",

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Quicksilver.Core;
+using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
@@ -25,6 +26,9 @@ internal sealed class NodeInstruments : IDisposable
         _meter = new(new MeterOptions(MeterName) { Tags = [new("node", node.Node.Value), new("region", node.Region.Value)] });
         Requests = new(_meter, time);
         new KeyspaceGauges(node, time).AddTo(_meter);
+        _meter.CreateObservableGauge(
+            "quicksilver.build.info", () => Measure<int>(1, [new("version", BuildVersion.Text)]),
+            description: "1, with the version and the commit of the node as the label version.");
         _meter.CreateObservableGauge("quicksilver.revision", () => node.Store.Progress.Position.Revision.Value, description: "Last applied revision.");
         _meter.CreateObservableGauge(
             "quicksilver.history",

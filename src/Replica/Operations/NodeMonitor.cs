@@ -12,8 +12,6 @@ namespace Quicksilver.Replica;
 internal sealed class NodeMonitor(
     INodeRole role, Downstreams? downstreams, Scrubber scrubber, DiskMeter disk, TimeProvider time) : INodeMonitor
 {
-    private static readonly string s_version = typeof(NodeMonitor).Assembly.GetName().Version?.ToString(3) ?? "unknown";
-
     /// <summary>An idle node hears from its upstream every 3 s, and a relay adds as much again.</summary>
     private static readonly TimeSpan s_cutOffAfter = TimeSpan.FromSeconds(15);
 
@@ -41,8 +39,8 @@ internal sealed class NodeMonitor(
             return role.Complete(new(
                 _node.Node, _node.Role, _node.Region, _node.Gateway, progress.Cluster, progress.Position, progress.Chain, RaftRole.None,
                 Term: default, role.KnownLagRevisions, _node.Clock.Age, sentence, [.. _node.CurrentUpstreams], downstreams?.Status ?? [],
-                progress.FullCopies, s_version, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0, _node.Store.Waiters.Inside,
-                Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
+                progress.FullCopies, BuildVersion.Text, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0,
+                _node.Store.Waiters.Inside, Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
             {
                 Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
                 Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message)
@@ -56,7 +54,7 @@ internal sealed class NodeMonitor(
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
                 Revocation = Revocations?.OwnAdvice, RevokedNodes = Revocations?.FindOthers(), Setup = Setup,
-                CopyProblems = _copies.Find(),
+                CopyProblems = _copies.Find(), BackupAge = downstreams?.BackupAge,
                 SupportedFeatureLevel = FeatureLevels.Supported, OldDownstreams = downstreams?.FindOld(),
                 RenewalAdvice = CertificateWatch.FindAdvice(Transport, time.GetUtcNow()),
                 CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),

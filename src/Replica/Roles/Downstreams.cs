@@ -25,6 +25,9 @@ internal sealed class Downstreams : IDisposable
 
     public SnapshotSource Snapshots { get; }
 
+    /// <inheritdoc cref="NodeStatus.BackupAge"/>
+    public TimeSpan? BackupAge => Log.LastBackup?.AgeIn(_store.Progress.Position.History);
+
     public ChildStatus[] Status => [.. Log.Children.Select(StatusOf)];
 
     /// <summary>See <see cref="NodeStatus.OldDownstreams"/>. A backup job only copies records, so its version does not matter.</summary>
@@ -48,7 +51,7 @@ internal sealed class Downstreams : IDisposable
         meter.CreateObservableGauge(
             "quicksilver.children", () => Log.Children.Count, description: "Downstream nodes that replicate from this node.");
         meter.CreateObservableGauge(
-            "quicksilver.backup.age", () => NodeInstruments.Measure(Log.LastBackup?.AgeIn(_store.Progress.Position.History)?.TotalSeconds),
+            "quicksilver.backup.age", () => NodeInstruments.Measure(BackupAge?.TotalSeconds),
             unit: "s",
             description: "Time since the last backup from this node completed, plus the node's lag then; absent before the first one. Use the minimum over all nodes.");
         meter.CreateObservableCounter(
