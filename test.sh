@@ -49,11 +49,12 @@ fi
 tier=short area='' class=''
 # What the tests run against, as Debian packages.
 packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation nftables iproute2 libfaketime e2fsprogs
-    protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf postgresql sqlite3 gcc libc6-dev)
+    protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf postgresql sqlite3 gcc libc6-dev
+    systemd-container)
 if [ "${1:-}" = --soak ]; then
     tier=soak
     packages+=(buildah podman runc file jq unzip zip wine wine64
-        libhoel1.4 libiddawc1.1 libconfig9 libcbor0.8 liboath0 systemd-container ansible-core)
+        libhoel1.4 libiddawc1.1 libconfig9 libcbor0.8 liboath0 ansible-core)
     shift
     export QS_SOAK=1
     if [[ ${!#} =~ ^([1-9][0-9]*|full)$ ]]; then

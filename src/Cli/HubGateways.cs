@@ -27,7 +27,11 @@ internal sealed class HubGateways(AdminContext context)
 
         var seen = Read(SeenFile).Split('\n') is [var heading, .. var lines] && heading == Heading ? lines : [];
         var members = OfNode().Union(seen).Where(gateway => GatewayAddress.TryParse(gateway, out _)).ToList();
-        return members is [] ? first : [.. members.OrderBy(gateway => gateway != own).Union([own])];
+
+        // Behind NAT, the own node is a member at another address than the one at which its machine reaches it.
+        return members is [] ? first
+            : own.StartsWith("127.0.0.1:", StringComparison.Ordinal) ? [.. members.Prepend(own).Distinct()]
+            : [.. members.OrderBy(gateway => gateway != own).Union([own])];
     }
 
     /// <summary>Does not fail: the home directory may be read-only, and another run may write at the same time.</summary>

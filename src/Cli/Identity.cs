@@ -1,4 +1,9 @@
+using System.CommandLine;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Login;
+using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli;
 
@@ -13,7 +18,30 @@ internal sealed record Identity(string? Certificate, string? Credentials)
     /// <summary>True if an option or a variable says what to connect with.</summary>
     public bool IsExplicit => (Certificate ?? Credentials ?? Token?.File ?? Token?.Command) is not null;
 
-    public string DefaultGateway => Credentials is null && Token is null ? QuicksilverClientOptions.DefaultGateway : DefaultHttpPort;
+    /// <summary>
+    /// The gateway of a command that names none. On a machine of <c>init</c> or <c>join</c> that is its node, and never the development
+    /// cluster. Throws <see cref="LoginException"/> if that node would admit no such caller.
+    /// </summary>
+    public string FindDefaultGateway(ParseResult parsed, Surroundings around)
+    {
+        var usesHttp = Credentials is not null || Token is not null;
+        if (Needs.Of(parsed).IsLocal || LocalNode.Find(around.LocalNodeFile) is not { } node)
+        {
+            return usesHttp ? DefaultHttpPort : QuicksilverClientOptions.DefaultGateway;
+        }
+
+        if (usesHttp || Certificate is not null)
+        {
+            return usesHttp ? node.Http : node.Gateway;
+        }
+
+        var asAdministrator = !node.IsHub ? "Run this command with sudo on a hub machine"
+            : Environment.IsPrivilegedProcess ? "Repeat init or join, which gives this home directory the administrator's certificate"
+            : "Repeat this command with sudo";
+        throw new LoginException(
+            $"This machine runs {node.Name} of a secured cluster, and {Environment.UserName} has no certificate or sign-in here. "
+            + $"{asAdministrator}, add --credentials, or run 'qs login'. For another cluster, add --gateway.", ExitCodes.Usage);
+    }
 
     /// <summary>An option replaces the variables of all kinds of identity.</summary>
     /// <param name="token">As the options have it.</param>

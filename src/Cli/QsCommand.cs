@@ -112,6 +112,7 @@ internal static class QsCommand
         var help = new HelpOption("--help", "-h", "-?");
         help.Action = new HelpWithExamples((HelpAction)help.Action!);
         root.Options.Add(help);
+        root.Options.OfType<VersionOption>().Single().Action = new HelpCommands.VersionAction();
         root.Options.Add(common.Gateway);
         root.Options.Add(common.Context);
         root.Options.Add(common.Json);
@@ -198,7 +199,7 @@ internal static class QsCommand
             SystemAuthorities.Skip(identity.Certificate is { } certificate ? CertificateFiles.Of(certificate) : null);
         }
 
-        gateways ??= [identity.DefaultGateway];
+        gateways ??= [identity.FindDefaultGateway(parsed, around)];
         foreach (var gateway in gateways)
         {
             if (!GatewayAddress.TryParse(gateway, out _))
@@ -352,7 +353,8 @@ internal sealed class CommonOptions
     public Option<string[]> Gateway { get; } = new("--gateway", "-g")
     {
         Description = $"Gateway to connect to; repeat it for more, in order of preference. "
-            + $"Default: ${QsCommand.GatewayVariable}, else that of qs login, else {QuicksilverClientOptions.DefaultGateway}",
+            + $"Default: ${QsCommand.GatewayVariable}, else that of qs login, else the machine's own node, "
+            + $"else {QuicksilverClientOptions.DefaultGateway}",
         Recursive = true,
         HelpName = "HOST:PORT",
     };

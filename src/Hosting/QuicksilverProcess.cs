@@ -26,11 +26,13 @@ public static class QuicksilverProcess
           Quicksilver.Orleans.Silo init CLUSTER --address HOST   Sets up the first machine of a secured cluster; see init --help
           Quicksilver.Orleans.Silo join TOKEN --address HOST     Sets up a further machine
           Quicksilver.Orleans.Silo install                       Upgrades this machine from an unpacked archive; see install --help
+          Quicksilver.Orleans.Silo uninstall                     Removes the service and the programs; see uninstall --help
 
         Options:
           --config FILE            JSON file with the settings
           --Quicksilver:KEY=VALUE  One setting; overrides the file and the environment (Quicksilver__KEY=VALUE)
           --Logging:KEY=VALUE      What is logged, for example --Logging:LogLevel:Quicksilver=Debug
+          --version                Show the version and the commit
           -?, -h, --help           Show help
 
         Examples:
@@ -56,7 +58,13 @@ public static class QuicksilverProcess
             return ExitCode.Ok;
         }
 
-        if (args is ["init" or "join" or "install", ..])
+        if (args is ["--version" or "version"])
+        {
+            await output.WriteLineAsync(BuildVersion.Text);
+            return ExitCode.Ok;
+        }
+
+        if (args is ["init" or "join" or "install" or "uninstall" or NodeTrial.Command, ..])
         {
             return await MachineSetup.RunAsync(args, output, errors, FindVariable);
         }
@@ -190,7 +198,8 @@ public static class QuicksilverProcess
     }
 
     /// <summary>Queues the reason for an exit. A direct write would keep the process alive while nothing reads the stream.</summary>
-    private static void Complain(TextWriter errors, string reason) => LogQueue.OfProcess.Add(errors, $"quicksilver: {reason}{errors.NewLine}");
+    private static void Complain(TextWriter errors, string reason) =>
+        LogQueue.OfProcess.Add(errors, Journal.Errors.Mark(LogLevel.Error, $"quicksilver: {reason}{errors.NewLine}"));
 
     /// <summary>
     /// Until the regions have heard of the hub: the first command of a newcomer may go to any of them. A node that does not get there says why

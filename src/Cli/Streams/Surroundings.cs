@@ -41,6 +41,9 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// <summary>The file of <c>qs login</c>; null for none, so that a program that runs commands never acts as its user.</summary>
     public string? LoginPath { get; init; }
 
+    /// <summary>The file of the machine's <see cref="LocalNode"/>; null for none.</summary>
+    public string? LocalNodeFile { get; init; }
+
     public static Surroundings OfProcess(CancellationToken interrupted) => new(StandardStreams.OpenOutput(), StandardStreams.OpenErrors())
     {
         Width = Console.IsOutputRedirected ? null : TerminalWidth(),
@@ -50,6 +53,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
         Interrupted = interrupted,
         Exit = Environment.Exit,
         OwnsProcess = true,
+        LocalNodeFile = LocalNode.UsualFile,
         LoginPath = Login.LoginFile.FindPath(Variables.WithHome(Variables.Find)),
     };
 

@@ -71,6 +71,7 @@ internal sealed record NodeSettings
     {
         { KnownHub: not null, Role: NodeRole.Hub } or { LearnedUpstreams: not null } => SetupAdvice.Joined,
         { DataDirectory: "/data/node" } when Certificate?.Certificate == $"/etc/quicksilver/{NodeId}.pem" => SetupAdvice.Chart,
+        { IsOfDevelopment: true } => SetupAdvice.Development,
         _ => null,
     };
 
@@ -194,8 +195,9 @@ internal sealed record NodeSettings
     internal IPAddress LocalAddress => Listening switch
     {
         _ when BindAddress is null => Address,
-        var all when all.Equals(IPAddress.Any) => IPAddress.Loopback,
-        var all when all.Equals(IPAddress.IPv6Any) => IPAddress.IPv6Loopback,
+
+        // The wildcard of IPv6 is for IPv4 too, and a machine may lack the address ::1.
+        var all when all.Equals(IPAddress.Any) || all.Equals(IPAddress.IPv6Any) => IPAddress.Loopback,
         var one => one,
     };
 

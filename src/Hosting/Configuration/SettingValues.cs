@@ -40,13 +40,14 @@ internal static class SettingValues
     public static List<string> List(this IConfigurationSection section, Setting setting)
     {
         var list = section.GetSection(setting.Key);
-        if (list.Value is not null && list.GetChildren().Any())
+        List<string> items = [.. list.GetChildren().Where(child => child.Exists()).Select(child => child.Value ?? "")];
+        if (list.Value is not null && items.Count > 0)
         {
             throw new ConfigurationException(setting.Name, list.Value, "it is set both as one value and as numbered values. Use one form.");
         }
 
         return list.Value is { } text
             ? [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)]
-            : [.. list.GetChildren().Select(child => child.Value ?? "")];
+            : items;
     }
 }

@@ -17,12 +17,13 @@ internal sealed class StandingRoute(NodeEngines engines, HttpApi http)
             throw CertificateRights.Denied("Only a hub member answers this, and only to the certificate of a node");
         }
 
-        var store = engines.Node.Store;
+        var (store, agreed) = (engines.Node.Store, hub.Agreed);
         var history = store.Progress.Position.History;
         var standing = new HubStanding(engines.Joining.Hub.Describe())
         {
             IsLeader = hub.Raft.Leadership.IsLeader,
-            IsApproved = hub.Agreed is var agreed && agreed.Members.Concat(agreed.Invited).Any(member => member.Node == caller.Name),
+            IsApproved = agreed.Members.Concat(agreed.Invited).Any(member => member.Node == caller.Name),
+            ApprovedAt = agreed.Has(caller.Name) ? null : agreed.Invited.FirstOrDefault(member => member.Node == caller.Name)?.EndpointText,
             RestoredAt = history.IsRestored ? history.RestoreTime : null,
             Replacement = store.Fence.IsReplaced ? $"it was restored from a backup at {store.Fence.Newest.RestoreTime:u}" : null,
         };

@@ -55,7 +55,11 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
             }
 
             await PlaceAsync(archive, services, nodes, isForced: args is [_, _]);
-            await UnitFile.UpdateInstalledAsync(output);
+            await UnitFile.UpdateInstalledAsync(nodes, output);
+            if (nodes.Find(node => node.Folders is not null) is { } joined && LocalNode.Find(LocalNode.UsualFile) is null)
+            {
+                new LocalNode(joined.Service.Node, joined.Member is not null, joined.Gateway, joined.Http).Save();
+            }
         }
 
         foreach (var node in nodes)
@@ -107,7 +111,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         return archive?.Root == location ? null : archive;
     }
 
-    private static FileStream Lock()
+    public static FileStream Lock()
     {
         try
         {

@@ -8,6 +8,9 @@ namespace Quicksilver.Hosting;
 /// <param name="HasMoved">True if the present certificate lacks the address.</param>
 internal sealed record CertificateHosts(IReadOnlyList<string> All, bool Differ, bool HasMoved)
 {
+    /// <summary>The former addresses, which the next certificate will not have.</summary>
+    public IReadOnlyList<string> Dropped { get; private init; } = [];
+
     public static CertificateHosts Compare(IEnumerable<string> certified, PlannedNode node)
     {
         var (present, wanted) = (Normalize(certified), Normalize(node.Hosts));
@@ -21,7 +24,10 @@ internal sealed record CertificateHosts(IReadOnlyList<string> All, bool Differ, 
             former.AddRange(present.Where(IsAddress).Take(1).Where(first => node.CertifiesIpAddress || first is "127.0.1.1"));
         }
 
-        return new([.. node.Hosts, .. present.Except(former).Except(wanted)], differ, Normalize([node.Address]).Except(present).Any());
+        return new([.. node.Hosts, .. present.Except(former).Except(wanted)], differ, Normalize([node.Address]).Except(present).Any())
+        {
+            Dropped = [.. present.Intersect(former).Except(wanted)],
+        };
     }
 
     private static bool IsAddress(string host) => IPAddress.TryParse(host, out _);

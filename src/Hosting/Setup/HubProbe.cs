@@ -55,6 +55,10 @@ internal sealed class HubProbe(ObservedMachine machine, X509Certificate2Collecti
     public async Task<MachineFiles?> TryRenewAsync(string endpoint) =>
         (await SendAsync(endpoint, AdmissionRequest.RenewalPath, own)).Read<MachineFiles>();
 
+    /// <summary>True if a node with the key of this machine answers there.</summary>
+    public async Task<bool> HasOwnKeyAsync(string endpoint) =>
+        (await SendAsync(endpoint, Health.LivePath, null)).Shown is { } shown && KeyId.Of(shown) == KeyId.Of(machine.Certificate);
+
     private async Task<ProbeAnswer> AskAsync(string endpoint, bool isLocal)
     {
         var reply = await SendAsync(endpoint, HubStanding.Path, own);

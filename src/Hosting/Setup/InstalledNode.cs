@@ -15,6 +15,9 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
     /// <summary>Null unless it is a hub node.</summary>
     public LocalMember? Member { get; init; }
 
+    /// <summary>Null unless <c>init</c> or <c>join</c> has set it up.</summary>
+    public ServiceFolders? Folders { get; init; }
+
     /// <summary>Throws <see cref="SetupException"/> if the node would not run with the new programs in that folder.</summary>
     public static async Task<InstalledNode> ReadAsync(SystemdService service, ArchiveFolder archive, string folder)
     {
@@ -26,9 +29,13 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
                 + "and run 'systemctl daemon-reload'.");
         }
 
-        var files = await Systemctl.FindSettingsFilesAsync(service.Unit);
-        return Of(service, folder, arguments, await Systemctl.ReadListAsync(service.Unit, "Environment"), files);
+        return await ReadAsync(service, folder, arguments);
     }
+
+    /// <inheritdoc cref="Of"/>
+    public static async Task<InstalledNode> ReadAsync(SystemdService service, string folder, string[] arguments) => Of(
+        service, folder, arguments, await Systemctl.ReadListAsync(service.Unit, "Environment"),
+        await Systemctl.FindSettingsFilesAsync(service.Unit));
 
     /// <summary>Throws <see cref="SetupException"/> if this build would not start with the settings of a unit.</summary>
     /// <param name="environment">The unit's <c>Environment</c>, as <c>NAME=VALUE</c>.</param>
@@ -50,6 +57,9 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
             {
                 Gateway = new IPEndPoint(settings.LocalAddress, settings.Ports.Gateway).ToString(),
                 Member = LocalMember.Of(settings),
+                Folders = settings is { KnownHub: not null, Certificate.Certificate: var certificate }
+                    ? new(settings.DataDirectory, Path.GetDirectoryName(certificate)!)
+                    : null,
             };
         }
         catch (Exception e) when (e is ConfigurationException or CertificateException)

@@ -95,7 +95,6 @@ internal sealed class MachineLayout(string directory, bool isService)
     /// <summary>By their keys below <c>Quicksilver</c>. Empty if the file is missing, or is that of another node.</summary>
     public Dictionary<string, string> ReadSettings(string node)
     {
-        const string Section = "Quicksilver:";
         var path = SettingsOf(node);
         if (!File.Exists(path))
         {
@@ -105,10 +104,16 @@ internal sealed class MachineLayout(string directory, bool isService)
         var all = isService
             ? SystemdService.ReadSettings(path)
             : Microsoft.Extensions.Configuration.ConfigurationExtensions.AsEnumerable(SettingsFile.Read(path).Values);
-        var settings = all
-            .Where(setting => setting.Value is not null && setting.Key.StartsWith(Section, StringComparison.OrdinalIgnoreCase))
-            .ToDictionary(setting => setting.Key[Section.Length..], setting => setting.Value!, StringComparer.OrdinalIgnoreCase);
+        var settings = SettingsIn(all);
         return settings.GetValueOrDefault(KnownSettings.NodeId.Key, node) == node ? settings : new(settings.Comparer);
+    }
+
+    /// <summary>By their keys below <c>Quicksilver</c>.</summary>
+    public static Dictionary<string, string> SettingsIn(IEnumerable<KeyValuePair<string, string?>> all)
+    {
+        const string Section = $"{Setting.Section}:";
+        return all.Where(setting => setting.Value is not null && setting.Key.StartsWith(Section, StringComparison.OrdinalIgnoreCase))
+            .ToDictionary(setting => setting.Key[Section.Length..], setting => setting.Value!, StringComparer.OrdinalIgnoreCase);
     }
 
     /// <summary>The text of a new settings file.</summary>
@@ -123,8 +128,8 @@ internal sealed class MachineLayout(string directory, bool isService)
         return $"{new JsonObject { ["Quicksilver"] = section }}\n";
     }
 
-    /// <summary>The text of the node's settings file, with these values.</summary>
-    public string EditSettings(string node, IEnumerable<KeyValuePair<string, string>> changed) => changed.Aggregate(
+    /// <summary>The text of the node's settings file, with these values. Null removes a setting.</summary>
+    public string EditSettings(string node, IEnumerable<KeyValuePair<string, string?>> changed) => changed.Aggregate(
         ServiceUser.ReadAllText(SettingsOf(node)),
         (text, setting) => isService ? SettingsText.SetVariable(text, setting) : SettingsText.SetProperty(text, setting));
 }

@@ -5,26 +5,35 @@ namespace Quicksilver.Hosting;
 
 /// <summary>
 /// <c>quicksilver init</c> and <c>quicksilver join</c>. They observe the machine (<see cref="ObservedMachine"/>), decide what it should
-/// have (<see cref="SetupPlanner"/>), and apply what differs (<see cref="MachineWriter"/>, <see cref="ServiceSetup"/>).
+/// have (<see cref="SetupPlanner"/>), try that (<see cref="NodeTrial"/>), and apply what differs (<see cref="MachineWriter"/>,
+/// <see cref="ServiceSetup"/>).
 /// </summary>
 internal static class MachineSetup
 {
-    /// <summary>Runs one of the two commands, or <c>install</c>. Returns the exit code.</summary>
+    /// <summary>Runs one of the two commands, or another one that changes the installation. Returns the exit code.</summary>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors, Func<string, string?> variable)
     {
         if (args.Intersect(["--help", "-h", "-?"]).Any())
         {
-            await output.WriteLineAsync(args[0] == "install" ? ArchiveInstaller.Help : SetupArguments.Help);
+            await output.WriteLineAsync(
+                args[0] switch { "install" => ArchiveInstaller.Help, "uninstall" => Uninstaller.Help, _ => SetupArguments.Help });
             return ExitCode.Ok;
         }
 
         try
         {
             var installer = new ArchiveInstaller(output, TimeProvider.System);
-            if (args[0] == "install")
+            switch (args[0])
             {
-                await installer.InstallAsync(args);
-                return ExitCode.Ok;
+                case "install":
+                    await installer.InstallAsync(args);
+                    return ExitCode.Ok;
+                case "uninstall":
+                    await new Uninstaller(output, TimeProvider.System).RunAsync(args, AdminContext.FindLoginPath(variable));
+                    return ExitCode.Ok;
+                case NodeTrial.Command:
+                    NodeTrial.RunAsService(args);
+                    return ExitCode.Ok;
             }
 
             var (arguments, report) = (new SetupArguments(args), new SetupReport(output, errors));
@@ -63,24 +72,20 @@ internal static class MachineSetup
         var login = AdminContext.FindLoginPath(variable);
         if (layout.IsService)
         {
-            ServiceSetup.PrepareCertificates(layout);
+            ServiceFolders.PrepareCertificates(layout.Certificates);
         }
 
         var machine = ObservedMachine.Read(layout);
-        if (layout.IsService)
+        if (layout.IsService && machine is null)
         {
-            SystemdService.Check(isNew: machine is null, installed);
+            SystemdService.RequireNoneByHand();
         }
 
-        var wanted = await new SetupPlanner(arguments, layout, report, time).PlanAsync(machine);
-        if (layout.IsService)
-        {
-            ServiceSetup.RequireOwnData(wanted.Node);
-        }
-
+        var wanted = await new SetupPlanner(arguments, layout, TryAsync, report, time).PlanAsync(machine);
         var node = wanted.Name.Name.Value;
-        var listed = machine?.Members.FirstOrDefault(one => one.Name == node);
-        var member = listed is null ? null : new LocalMember(wanted.Name.Name, listed.Gateway, layout.Files);
+        var member = machine?.Members.FirstOrDefault(one => one.Name == node) is { } listed
+            ? new LocalMember(wanted.Name.Name, wanted.Node.IsTranslated ? wanted.Node.LocalGateway : listed.Gateway, layout.Files)
+            : null;
         var service = layout.IsService ? new ServiceSetup(node, layout, member, report, time) : null;
         if (service is not null && machine is not null && wanted is { Node.IsHub: true, Hub: not null })
         {
@@ -91,6 +96,11 @@ internal static class MachineSetup
         var writer = new MachineWriter(layout, report, time);
         writer.WriteNode(wanted, isNew: machine is null);
         report.Say($"This machine is {node} of cluster {wanted.Name.Cluster}. Its settings are in {layout.SettingsOf(node)}.");
+        if (wanted.Node.IsTranslated && arguments.Address is not null)
+        {
+            report.Say($"{wanted.Node.Address} is not on an interface of this machine. Other machines must reach it there through NAT.");
+        }
+
         if (machine is not null && wanted.Certificate is not null && !File.Exists(layout.RestartMark))
         {
             report.Say("It has a new certificate, which a running node loads by itself.");
@@ -102,6 +112,11 @@ internal static class MachineSetup
         }
 
         writer.Complete();
+        if (wanted.ApprovingGateways is { } hub)
+        {
+            await UnfinishedJoin.CorrectAsync(wanted, hub, layout, report, time);
+        }
+
         report.WriteWarnings();
         if (service is not null)
         {
@@ -117,6 +132,18 @@ internal static class MachineSetup
             report.Say(SystemdHost.IsLinuxRoot && variable("SUDO_USER") is not null
                 ? next.Replace("  qs ", "  sudo qs ", StringComparison.Ordinal)
                 : next);
+        }
+
+        async Task TryAsync(PlannedNode planned)
+        {
+            if (layout.IsService)
+            {
+                await new ServiceTrial(layout, installed ?? InvokedProgram.ForUnit()).RunAsync(planned);
+            }
+            else
+            {
+                planned.TryHere();
+            }
         }
     }
 

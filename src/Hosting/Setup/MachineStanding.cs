@@ -9,6 +9,9 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
     /// <summary>As the hub has them; null if no member has answered.</summary>
     public IReadOnlyList<KnownMember>? Members => Best?.Standing!.Hub.Members;
 
+    /// <summary>The Raft endpoint at which the hub waits for this machine to become a member; null if it does not.</summary>
+    public string? PendingApproval => Best?.Standing!.ApprovedAt;
+
     /// <summary>Also true for a token from before the authority was replaced.</summary>
     public bool IsTokenOfOtherAuthority => token is not null && !machine.Authorities.Any(token.Trusts);
 

@@ -66,7 +66,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         }
 
         var context = layout.AdministratorOf(login);
-        var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member.ByName());
+        var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member with { Gateway = wanted.Node.LocalGateway });
         if (File.Exists(layout.NextKey) && File.Exists(files.Key))
         {
             // This key was exposed together with the revoked one.

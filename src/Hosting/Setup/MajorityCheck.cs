@@ -21,6 +21,8 @@ internal sealed record LocalMember(NodeId Node, string Gateway, CertificateFiles
 /// <summary>Finds out whether a restart of this machine's nodes would stop the hub. It uses a call that all versions answer.</summary>
 internal sealed class MajorityCheck(TextWriter output, TimeProvider time)
 {
+    private const string Restart = "a restart";
+
     /// <summary>A smaller hub survives no restart, so a refusal would not help.</summary>
     private const int MinMembers = 3;
 
@@ -28,6 +30,9 @@ internal sealed class MajorityCheck(TextWriter output, TimeProvider time)
     private static readonly TimeSpan s_election = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>What is about to happen to the nodes, as the refusal names it.</summary>
+    public string Action { get; init; } = Restart;
 
     /// <summary>Returns a sentence if the hub has a majority now, and would lose it; otherwise null.</summary>
     /// <param name="running">The members that restart together.</param>
@@ -37,7 +42,7 @@ internal sealed class MajorityCheck(TextWriter output, TimeProvider time)
         {
             try
             {
-                if (Judge(await AskAsync(member), [.. running.Select(one => one.Node)]) is { } obstacle)
+                if (Judge(await AskAsync(member), [.. running.Select(one => one.Node)], Action) is { } obstacle)
                 {
                     return obstacle;
                 }
@@ -54,7 +59,7 @@ internal sealed class MajorityCheck(TextWriter output, TimeProvider time)
     }
 
     /// <param name="hub">The hub nodes that answer.</param>
-    public static string? Judge(IReadOnlyList<NodeStatus> hub, IReadOnlyList<NodeId> restarting)
+    public static string? Judge(IReadOnlyList<NodeStatus> hub, IReadOnlyList<NodeId> restarting, string action = Restart)
     {
         // A follower proves that there is a leader, even if the leader's gateway port does not answer.
         var connected = hub.Where(HasLeader).OrderByDescending(node => (node.Term.Value, node.RaftRole == RaftRole.Leader)).ToList();
@@ -72,7 +77,7 @@ internal sealed class MajorityCheck(TextWriter output, TimeProvider time)
             return null;
         }
 
-        var cause = $"a restart of {string.Join(" and ", local)} would stop all writes: "
+        var cause = $"{action} of {string.Join(" and ", local)} would stop all writes: "
             + $"the hub needs {needed} of its {members.Length} members.";
         return missing.Count == 0
             ? cause

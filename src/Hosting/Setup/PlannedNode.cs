@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using Microsoft.Extensions.Configuration;
+using System.Net.Sockets;
 using Quicksilver.Core;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
@@ -8,12 +8,16 @@ using Quicksilver.Sequencing;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// The settings of the node that a machine is about to become. They are checked as the node will check them, before a token is used or
-/// a file is written. Throws <see cref="SetupException"/>, <see cref="ConfigurationException"/> or <see cref="PortInUseException"/>.
+/// The settings of the node that a machine is about to become. They are read as the node will read them. Throws
+/// <see cref="SetupException"/> or <see cref="ConfigurationException"/>.
 /// </summary>
 internal sealed class PlannedNode
 {
     private const int DefaultRaftPort = 32_000;
+
+    /// <summary>The IPv4 networks that the internet does not route.</summary>
+    private static readonly IPNetwork[] s_private =
+        [.. new[] { "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16" }.Select(IPNetwork.Parse)];
 
     private readonly MachineLayout _layout;
     private readonly string _region;
@@ -30,12 +34,17 @@ internal sealed class PlannedNode
     {
         (_layout, _region, _name) = (layout, region, name ?? "node");
         _saved = layout.ReadSettings(_name);
-        RequireAllowed(arguments.Settings);
+        RequireAllowed(arguments);
         Address = arguments.Address ?? _saved.GetValueOrDefault(KnownSettings.Address.Key)?.Trim('[', ']') ?? throw arguments.Usage();
         _chosen = new(_saved, StringComparer.OrdinalIgnoreCase) { [KnownSettings.Address.Key] = Address };
 
         // A machine that starts anew may have the settings of a former node of that name.
         var reset = File.Exists(layout.Files.Certificate) ? [] : Fixed(_name).Where(one => one.Key != KnownSettings.DataDirectory.Key);
+        foreach (var key in _saved.Keys.Where(key => arguments.Unset.Any(unset => IsAtOrBelow(key, unset))))
+        {
+            _chosen.Remove(key);
+        }
+
         foreach (var (key, value) in reset.Concat(arguments.Settings))
         {
             _chosen[key] = value;
@@ -45,8 +54,15 @@ internal sealed class PlannedNode
         _savedRaftPort = listed is null ? DefaultRaftPort : int.Parse(listed.Split(':')[^1], CultureInfo.InvariantCulture);
         var raftPort = arguments.RaftPort ?? _savedRaftPort;
         HasNewRaftPort = listed is not null && raftPort != _savedRaftPort;
-        var read = ReadWithoutFiles(_chosen, RaftAt(raftPort));
-        _settings = (read with { Certificate = layout.Files, KnownHub = new(layout.MembersFile, new([])) }).AtCertifiedAddress();
+        _settings = Read(_chosen, raftPort);
+        if (arguments.Address is not null && _settings.BindAddress is null && IsPublic(_settings.Listening)
+            && !PortCheck.HasAddress(_settings.Listening))
+        {
+            // A cloud translates the public address of a machine. A private address that is missing is more likely mistyped.
+            _chosen[KnownSettings.BindAddress.Key] = "*";
+            _settings = Read(_chosen, raftPort);
+        }
+
         var gateway = _settings.GatewayText;
         Member = new(_name, RaftAt(raftPort), gateway, HubAnnouncer.WithPort(gateway, _settings.Ports.Http))
         {
@@ -81,6 +97,36 @@ internal sealed class PlannedNode
 
     public TimeSpan CertificateLife => _settings.CertificateLife;
 
+    /// <summary>True if its address is not on an interface of this machine, which may then be unable to reach it.</summary>
+    public bool IsTranslated => _settings.BindAddress is not null && !PortCheck.HasAddress(_settings.Address);
+
+    public IEnumerable<IPEndPoint> Endpoints => NodeHost.PortsOf(_settings).Select(port => port.Endpoint);
+
+    /// <summary>The settings of the file, at the planned address. Null if the file is missing or invalid.</summary>
+    public NodeSettings? Saved
+    {
+        get
+        {
+            try
+            {
+                Dictionary<string, string> atAddress = new(_saved, _saved.Comparer) { [KnownSettings.Address.Key] = Address };
+                return _saved.Count == 0 ? null : Read(atAddress, _savedRaftPort);
+            }
+            catch (ConfigurationException)
+            {
+                return null;
+            }
+        }
+    }
+
+    public int SavedHttpPort => (Saved ?? _settings).Ports.Http;
+
+    /// <summary>The whole settings file, as it will be.</summary>
+    public string SettingsText => FindNewSettingsText(CertificateLife) ?? ServiceUser.ReadAllText(_layout.SettingsOf(_name));
+
+    /// <summary>The gateway at which <c>qs</c> on this machine reaches the node.</summary>
+    public string LocalGateway => IsTranslated ? HubAnnouncer.WithPort(LocalHttp, _settings.Ports.Gateway) : Member.ByName().Gateway;
+
     /// <summary>Its HTTP port, as this machine reaches it.</summary>
     public string LocalHttp => new IPEndPoint(_settings.LocalAddress, _settings.Ports.Http).ToString();
 
@@ -98,39 +144,26 @@ internal sealed class PlannedNode
 
         // A file that was there before the first setup may have only the operator's own settings.
         var all = File.Exists(_layout.Files.Certificate) ? _chosen : WithFixed(_chosen, life);
-        var changed = all.Where(setting => _saved.GetValueOrDefault(setting.Key) != setting.Value).ToList();
+        List<KeyValuePair<string, string?>> changed =
+        [
+            .. _saved.Keys.Union(all.Keys, _saved.Comparer).Select(key => KeyValuePair.Create(key, all.GetValueOrDefault(key)))
+                .Where(setting => _saved.GetValueOrDefault(setting.Key) != setting.Value),
+        ];
         return changed is [] ? null : _layout.EditSettings(_name, changed);
     }
 
-    public void RequireFreePorts() => RequireFree(NodeHost.PortsOf(_settings));
-
-    /// <summary>The node may be running, so its present ports may be in use.</summary>
-    public void RequireChangedPortsFree()
+    /// <summary>For a node without a service, whose user is that of this process.</summary>
+    public void TryHere()
     {
-        Setting[] addresses = [KnownSettings.Address, KnownSettings.BindAddress];
-        if (addresses.Any(one => _saved.GetValueOrDefault(one.Key) != _chosen.GetValueOrDefault(one.Key)))
-        {
-            try
-            {
-                PortCheck.Require(NodeHost.PortsOf(_settings));
-            }
-            catch (PortInUseException e) when (e.IsTaken)
-            {
-                // The machine has the new address.
-            }
-        }
-
-        try
-        {
-            var before = ReadWithoutFiles(new(_saved, _saved.Comparer) { [KnownSettings.Address.Key] = Address }, RaftAt(_savedRaftPort));
-            var present = NodeHost.PortsOf(before).Select(one => one.Endpoint.Port);
-            RequireFree(NodeHost.PortsOf(_settings).ExceptBy(present, one => one.Endpoint.Port));
-        }
-        catch (ConfigurationException)
-        {
-            // This command corrects an invalid file, which does not tell the present ports.
-        }
+        // A machine that has been set up may be running. An invalid file does not tell its present ports.
+        var held = File.Exists(_layout.Files.Certificate) ? NodeHost.PortsOf(Saved ?? _settings) : [];
+        NodeTrial.Run(_settings, _layout, [.. held.Select(port => port.Endpoint.Port)]);
     }
+
+    private static bool IsPublic(IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork && !Array.Exists(s_private, network => network.Contains(address));
+
+    private static bool IsAtOrBelow(string key, string parent) => $"{key}:".StartsWith($"{parent}:", StringComparison.OrdinalIgnoreCase);
 
     private static IEnumerable<string> AddressesIn(Dictionary<string, string> settings)
     {
@@ -144,11 +177,12 @@ internal sealed class PlannedNode
 
     private string RaftAt(int port) => FormattableString.Invariant($"{HubFile.InBrackets(Address)}:{port}");
 
-    private void RequireAllowed(Dictionary<string, string> given)
+    private void RequireAllowed(SetupArguments arguments)
     {
-        var dataKey = KnownSettings.DataDirectory.Key;
-        var reserved = Fixed(_name).Keys.Append(KnownSettings.Address.Key).Except([dataKey]);
-        if (reserved.FirstOrDefault(given.ContainsKey) is { } taken)
+        var (given, dataKey) = (arguments.Settings, KnownSettings.DataDirectory.Key);
+        var own = Fixed(_name).Keys.Append(KnownSettings.Address.Key);
+        if (own.FirstOrDefault(key => (key != dataKey && given.ContainsKey(key)) || arguments.Unset.Any(unset => IsAtOrBelow(key, unset)))
+            is { } taken)
         {
             throw new SetupException($"This command sets {taken} itself. See --help for --address, --name and --directory.");
         }
@@ -199,44 +233,6 @@ internal sealed class PlannedNode
         return all;
     }
 
-    private NodeSettings ReadWithoutFiles(Dictionary<string, string> chosen, string raft)
-    {
-        var trial = WithFixed(chosen, KnownSettings.CertificateLife.Default);
-
-        // The files do not exist yet. These settings are only checked, and no node runs with them.
-        trial[KnownSettings.AllowInsecure.Key] = "true";
-        trial.Remove(KnownSettings.Certificate.Key);
-        trial.Remove(KnownSettings.CertificateKey.Key);
-        trial.Remove(KnownSettings.Authorities.Key);
-        trial.Remove(KnownSettings.Plain.Key);
-        trial.Remove(KnownSettings.Authority.Key);
-        trial.Remove(KnownSettings.HubMembersFile.Key);
-        var (list, standIn) = IsHub
-            ? (KnownSettings.HubMembers.Key, $"{_name}={raft}")
-            : (KnownSettings.Upstreams.Key, "hub.invalid:30000");
-        if (!trial.ContainsKey($"{list}:0"))
-        {
-            trial.TryAdd(list, standIn);
-        }
-
-        var values = trial.Select(setting => KeyValuePair.Create($"Quicksilver:{setting.Key}", (string?)setting.Value));
-        return SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(values).Build(), "Production").Nodes[0];
-    }
-
-    private void RequireFree(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
-    {
-        try
-        {
-            PortCheck.Require(ports);
-        }
-        catch (PortInUseException e) when (e.IsTaken)
-        {
-            var option = e.Setting == KnownSettings.HubMembers.Name ? "--raft-port PORT" : $"--{e.Setting}=PORT";
-            var why = _settings is { HasOnlyName: true, BindAddress: null }
-                ? $" The node would listen on all addresses, because {_settings.Name!.Host} leads to {_settings.Address} on this machine. "
-                    + $"To choose one, add --{KnownSettings.BindAddress.Name}=IP."
-                : "";
-            throw e.WithAdvice($"Stop the process that uses it, or add {option}.{why}");
-        }
-    }
+    private NodeSettings Read(Dictionary<string, string> chosen, int raftPort) =>
+        NodeTrial.Read(WithFixed(chosen, KnownSettings.CertificateLife.Default), RaftAt(raftPort), _layout);
 }

@@ -10,13 +10,19 @@ namespace Quicksilver.Hosting;
 /// <param name="root">The root of the file system.</param>
 internal sealed class ProgramFolder(string root, TextWriter output)
 {
-    public string Location => Path.Combine(root, "opt/quicksilver");
+    public const string UsualLocation = "/opt/quicksilver";
+
+    private static readonly string[] s_linkFolders = ["usr/local/bin", "usr/bin"];
+
+    public string Location => Path.Join(root.TrimEnd('/'), UsualLocation);
 
     /// <summary>The name that every version has, so that units and links still work after going back.</summary>
     public string Node => Path.Combine(Location, "Quicksilver.Orleans.Silo");
 
     /// <summary>True once the programs were replaced, or a link was made.</summary>
     public bool HasChanged { get; private set; }
+
+    private bool IsOwn => new DirectoryInfo(Location).LinkTarget is null && ArchiveFolder.Find(Location)?.IsUnchanged() == true;
 
     private string Work => Path.Combine(root, "opt/.quicksilver-install");
 
@@ -42,8 +48,7 @@ internal sealed class ProgramFolder(string root, TextWriter output)
         string? kept = null;
         if (Directory.Exists(Location))
         {
-            var isOwn = new DirectoryInfo(Location).LinkTarget is null && ArchiveFolder.Find(Location)?.IsUnchanged() == true;
-            kept = isOwn ? null : Enumerable.InfiniteSequence(1, 1).Select(n => $"{Location}.old-{n}").First(path => !Path.Exists(path));
+            kept = IsOwn ? null : Enumerable.InfiniteSequence(1, 1).Select(n => $"{Location}.old-{n}").First(path => !Path.Exists(path));
             Directory.Move(Location, kept ?? Path.Combine(Work, "old"));
         }
 
@@ -54,6 +59,25 @@ internal sealed class ProgramFolder(string root, TextWriter output)
         if (kept is not null)
         {
             output.WriteLine($"The former files are in {kept}. Delete that folder when you no longer need them.");
+        }
+    }
+
+    /// <summary>Deletes the links and the programs. A process that runs from them can load no further assembly.</summary>
+    public void Remove()
+    {
+        string[] names = ["quicksilver", "qs"];
+        s_linkFolders.SelectMany(folder => names.Select(name => Path.Combine(root, folder, name)))
+            .Where(link => new FileInfo(link).LinkTarget?.StartsWith($"{Location}/", StringComparison.Ordinal) == true)
+            .ToList().ForEach(File.Delete);
+        CleanUp();
+        if (IsOwn)
+        {
+            output.WriteLine($"Removed the programs in {Location}.");
+            Directory.Delete(Location, recursive: true);
+        }
+        else if (Path.Exists(Location))
+        {
+            output.WriteLine($"Kept {Location}, because it has files that no archive has brought.");
         }
     }
 
@@ -69,7 +93,7 @@ internal sealed class ProgramFolder(string root, TextWriter output)
     /// <summary>Puts both programs on the PATH. That of sudo lacks /usr/local/bin on RHEL and its relatives.</summary>
     public void Link()
     {
-        foreach (var folder in new[] { "usr/local/bin", "usr/bin" })
+        foreach (var folder in s_linkFolders)
         {
             Link(Path.Combine(root, folder, "quicksilver"), Node);
             Link(Path.Combine(root, folder, "qs"), Path.Combine(Location, "qs"));

@@ -42,6 +42,17 @@ internal sealed class RepeatAdvice(SetupArguments arguments, MachineLayout layou
         $"This machine is {name.Name} of region {name.Region} in cluster {name.Cluster}, and cannot become a node {wanted}. {hint}"
         + $"To give up {name.Name} and its data, on this machine {Stop} and {MoveAway(layout.Root)}.");
 
+    /// <param name="original">The host at which the node answers.</param>
+    public SetupException IsClone(string original, string data)
+    {
+        var isInRoot = data.StartsWith(layout.Root + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+        string[] folders = isInRoot ? [layout.Root] : [layout.Root, data];
+        return new(
+            $"{name.Name} still runs at {original}, so this machine cannot take its place. If {name.Name} is to move here, stop it there, "
+            + $"and repeat this command. If this machine is a copy and is to become another node, {Stop} here, and "
+            + $"{string.Join(" and ", folders.Select(MoveAway))}. {JoinAgain}");
+    }
+
     private static string MoveAway(string folder)
     {
         var free = Enumerable.InfiniteSequence(1, 1).Select(number => $"{folder}.old-{number}").First(path => !Path.Exists(path));

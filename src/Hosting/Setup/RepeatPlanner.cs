@@ -14,13 +14,18 @@ internal sealed class RepeatPlanner(
 
     private string Region => machine.Name.Region!.Value.Value;
 
-    public async Task<WantedMachine> PlanAsync()
+    public async Task<WantedMachine> PlanAsync(Func<PlannedNode, Task> trial)
     {
         var token = FindToken();
         RequireSameNode(token);
         var node = new PlannedNode(arguments, layout, Region, Name);
-        node.RequireChangedPortsFree();
         var hosts = CertificateHosts.Compare(CertificateFields.HostsOf(machine.Certificate), node);
+        await trial(node);
+        if (await new CloneCheck(machine, time).FindOriginalAsync(node, hosts) is { } original)
+        {
+            throw _advice.IsClone(original, node.DataDirectory);
+        }
+
         var wanted = new WantedMachine(machine.Name, node) { NeedsRestart = hosts.HasMoved || !machine.HasKey };
         var problem = machine.FindCertificateProblem(time.GetUtcNow());
         if (node.IsHub)
@@ -48,6 +53,11 @@ internal sealed class RepeatPlanner(
         if (node.IsHub && machine.Members.Count == 1)
         {
             new FormedMark(layout.MembersFile).RequireData(node.DataDirectory);
+        }
+
+        if (node.IsHub && standing.PendingApproval is { } approved && !node.IsAt(approved))
+        {
+            return wanted with { ApprovingGateways = [.. standing.Members!.Select(member => member.Gateway)], NeedsRestart = true };
         }
 
         if (node.IsHub)
@@ -209,6 +219,7 @@ internal sealed class RepeatPlanner(
     private string? FindMoveAdvice(PlannedNode node, MachineStanding standing) =>
         (standing.Members ?? machine.Members).FirstOrDefault(member => member.Name == Name) is { } listed && !node.IsAt(listed.Raft)
             ? $"The hub has {Name} at {listed.Raft}. When the node runs with its new settings, run "
-                + $"'qs hub move --gateway {node.Member.Gateway}' on this machine. Never do that on a clone of a hub that still runs."
+                + $"'qs hub move --gateway {(node.IsTranslated ? node.LocalGateway : node.Member.Gateway)}' on this machine. "
+                + "Never do that on a clone of a hub that still runs."
             : null;
 }

@@ -11,32 +11,12 @@ namespace Quicksilver.Hosting;
 /// <param name="member">The node as it was before this command; null unless it was a hub member.</param>
 internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMember? member, SetupReport report, TimeProvider time)
 {
+    /// <summary>The variables that a node reads. systemd sets others, such as the PATH.</summary>
+    private static readonly string[] s_prefixes = [$"{Setting.Section}:", $"{LogSettings.SectionName}:", "OTEL_", "DOTNET_"];
+
     private readonly SystemdService _service = new(node, report.Output, time);
 
     private string Unit => _service.Unit;
-
-    /// <summary>Before a command reads the certificates, among which root may have put a file of its own.</summary>
-    public static void PrepareCertificates(MachineLayout layout)
-    {
-        RequireNoLink(layout.Certificates, "Put the folder itself in its place.");
-        if (ServiceUser.Resolve(layout.Certificates).IsOfService)
-        {
-            ServiceFolder.Give(layout.Certificates, withContents: true);
-        }
-    }
-
-    public static void RequireOwnData(PlannedNode planned) => RequireNoLink(
-        DataOf(planned), $"If you have made that link, repeat this command with its target as --{KnownSettings.DataDirectory.Name}=PATH.");
-
-    private static string DataOf(PlannedNode planned) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(planned.DataDirectory, "/"));
-
-    private static void RequireNoLink(string folder, string advice)
-    {
-        if (ServiceUser.Resolve(folder) is (var path, true) && RunningPrograms.WithoutLinks(path) != path)
-        {
-            throw new SetupException($"{folder} leads through a link in a folder that the service can write, and root follows no such link. {advice}");
-        }
-    }
 
     public async Task StopAsync()
     {
@@ -50,16 +30,13 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
     /// <param name="program">The command that runs this program.</param>
     public async Task ApplyAsync(PlannedNode planned, string program)
     {
-        var data = DataOf(planned);
-        var dropIn = UnitFile.MakeDropIn([data, layout.Certificates]);
+        var folders = new ServiceFolders(planned.DataDirectory, layout.Certificates);
         var isActive = await IsActiveAsync();
         var mustStart = !isActive || File.Exists(layout.RestartMark) || await HasOtherSettingsAsync();
-        if (mustStart || report.HasChanges)
-        {
-            await GiveFilesToUserAsync([data, layout.Certificates], mayBeOutside: dropIn is not null);
-        }
-
-        await InstallUnitAsync(program, dropIn);
+        folders.RequireNoLink();
+        await folders.GiveToUserAsync();
+        await InstallUnitAsync(program, folders.DropIn);
+        new LocalNode(node, planned.IsHub, planned.LocalGateway, planned.LocalHttp).Save();
         if ((await SystemdService.RunAsync("systemctl", "is-enabled", Unit)).Text != "enabled")
         {
             await SystemdService.RequireAsync("systemctl", "enable", Unit);
@@ -96,43 +73,21 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
 
     private async Task<bool> IsActiveAsync() => await Systemctl.ShowAsync(Unit, "ActiveState") == "active";
 
-    /// <summary>True if an operator has edited a setting since the node started. A new comment is no reason for a restart.</summary>
+    /// <summary>True if an operator has edited a variable since the node started. A new comment is no reason for a restart.</summary>
     private async Task<bool> HasOtherSettingsAsync()
     {
-        return int.TryParse(await Systemctl.ShowAsync(Unit, "MainPID"), CultureInfo.InvariantCulture, out var id)
-            && ProcessFacts.FindStart(id) is { } start
-            && File.GetLastWriteTimeUtc(RunningPrograms.WithoutLinks(_service.SettingsFile)) > start.Time
-            && !SettingsIn(start.Variables).SetEquals(SettingsIn((await Systemctl.ReadListAsync(Unit, "Environment"))
-                .Concat((await Systemctl.FindSettingsFilesAsync(Unit)).SelectMany(File.ReadLines))));
-
-        static HashSet<KeyValuePair<string, string?>> SettingsIn(IEnumerable<string> lines) =>
-            SystemdService.ParseSettings(lines)
-                .Where(one => one.Key.StartsWith($"{Setting.Section}:", StringComparison.OrdinalIgnoreCase)).ToHashSet();
-    }
-
-    /// <param name="mayBeOutside">True if a folder lies outside the state directory, where the node cannot create it.</param>
-    private static async Task GiveFilesToUserAsync(string[] folders, bool mayBeOutside)
-    {
-        if (ServiceUser.FindIds() is null)
+        if (!int.TryParse(await Systemctl.ShowAsync(Unit, "MainPID"), CultureInfo.InvariantCulture, out var id)
+            || ProcessFacts.FindStart(id) is not { } start
+            || File.GetLastWriteTimeUtc(RunningPrograms.WithoutLinks(_service.SettingsFile)) <= start.Time)
         {
-            await SystemdService.RequireAsync(
-                "useradd", "--system", "--user-group", "--home-dir", SystemdHost.StateDirectory, "--shell", "/usr/sbin/nologin",
-                ServiceUser.Name);
+            return false;
         }
 
-        foreach (var folder in folders)
-        {
-            if (mayBeOutside && !Directory.Exists(folder))
-            {
-                PublicFiles.CreateDirectory(Path.GetDirectoryName(folder)!);
-                PrivateFiles.CreateDirectory(folder);
-            }
-
-            ServiceFolder.Give(folder, withContents: true);
-        }
-
-        // What else an operator keeps there is not the node's.
-        ServiceFolder.Give(SystemdHost.StateDirectory, withContents: false);
+        var running = SystemdService.ParseSettings(start.Variables).ToList();
+        var wanted = SystemdService.ParseSettings((await Systemctl.ReadListAsync(Unit, "Environment"))
+            .Concat((await Systemctl.FindSettingsFilesAsync(Unit)).SelectMany(File.ReadLines))).ToList();
+        return wanted.Except(running).Any() || running.Except(wanted).Any(
+            removed => Array.Exists(s_prefixes, prefix => removed.Key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)));
     }
 
     private async Task InstallUnitAsync(string program, string? dropIn)
@@ -147,8 +102,7 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
                 + $"and run 'systemctl daemon-reload' and 'systemctl restart {Unit}'.");
         }
 
-        var dropInFile = $"{Path.GetDirectoryName(SystemdHost.UnitFile)}/{Unit}.service.d/quicksilver-folders.conf";
-        bool[] written = [Write(SystemdHost.UnitFile, unit), Write(dropInFile, dropIn)];
+        bool[] written = [UnitFile.Write(SystemdHost.UnitFile, unit), UnitFile.Write(ServiceFolders.DropInFileOf(node), dropIn)];
         if (written.Contains(true) || await Systemctl.ShowAsync(Unit, "NeedDaemonReload") == "yes")
         {
             await SystemdService.RequireAsync("systemctl", "daemon-reload");
@@ -158,24 +112,5 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
         static bool IsPlainPath(string? command) => command is ['/', ..] && !command.AsSpan().ContainsAny(' ', '%');
 
         static string? FolderOf(string file) => Path.GetDirectoryName(RunningPrograms.WithoutLinks(file));
-    }
-
-    /// <summary>Returns true if the file has changed. Null deletes it.</summary>
-    private static bool Write(string path, string? text)
-    {
-        if ((File.Exists(path) ? File.ReadAllText(path) : null) == text)
-        {
-            return false;
-        }
-
-        if (text is null)
-        {
-            File.Delete(path);
-            return true;
-        }
-
-        PublicFiles.CreateDirectory(Path.GetDirectoryName(path)!);
-        PrivateFiles.Replace(path, text, isSecret: false);
-        return true;
     }
 }

@@ -5,17 +5,21 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>Sets one value in the text of a settings file, and leaves all else as the operator wrote it.</summary>
+/// <summary>Sets or removes one value in the text of a settings file, and leaves all else as the operator wrote it.</summary>
 internal static class SettingsText
 {
     /// <summary>For an <c>EnvironmentFile</c> of systemd, in which the last line with a name counts.</summary>
     /// <param name="setting">Its key is below <c>Quicksilver</c>.</param>
-    public static string SetVariable(string text, KeyValuePair<string, string> setting)
+    public static string SetVariable(string text, KeyValuePair<string, string?> setting)
     {
         var name = $"{Setting.Section}__{setting.Key.Replace(":", "__", StringComparison.Ordinal)}";
         var lines = text.TrimEnd('\n').Split('\n').ToList();
-        var last = lines.FindLastIndex(line => line.Split('=')[0].Trim().Equals(name, StringComparison.OrdinalIgnoreCase));
-        if (last < 0)
+        var last = lines.FindLastIndex(HasName);
+        if (setting.Value is null)
+        {
+            lines.RemoveAll(HasName);
+        }
+        else if (last < 0)
         {
             lines.Add($"{name}='{setting.Value}'");
         }
@@ -25,11 +29,13 @@ internal static class SettingsText
         }
 
         return $"{string.Join('\n', lines)}\n";
+
+        bool HasName(string line) => line.Split('=')[0].Trim().Equals(name, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>For a JSON file that has at least one setting. Its keys may be nested, or joined with colons.</summary>
     /// <param name="setting">Its key is below <c>Quicksilver</c>.</param>
-    public static string SetProperty(string text, KeyValuePair<string, string> setting)
+    public static string SetProperty(string text, KeyValuePair<string, string?> setting)
     {
         var (json, key) = (Encoding.UTF8.GetBytes(text), $"{Setting.Section}:{setting.Key}");
         if (Find(json, key) is { } value)
@@ -45,7 +51,8 @@ internal static class SettingsText
             Encoding.UTF8.GetString(json.AsSpan(0, start)) + middle + Encoding.UTF8.GetString(json.AsSpan(end));
     }
 
-    private static string Quote(string text) => JsonValue.Create(text).ToJsonString();
+    /// <summary>A node takes null for no value. A deleted property would leave its comments and commas in the wrong places.</summary>
+    private static string Quote(string? text) => JsonValue.Create(text)?.ToJsonString() ?? "null";
 
     /// <summary>The offsets of the value of a key. The empty key is the whole object.</summary>
     private static (int Start, int End)? Find(byte[] json, string key)

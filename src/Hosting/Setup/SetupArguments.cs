@@ -29,6 +29,7 @@ internal sealed class SetupArguments
           --raft-port PORT         Raft port of a hub member. Default: 32000
           --authority-key FILE     With init: the saved ca.key, for a hub that is restored from a backup
           --Quicksilver:KEY=VALUE  A further setting of the node, for example --Quicksilver:Ports:Http=8443
+                                   Without a value, it removes the setting
 
         Both commands can be repeated. A repeat keeps all earlier options but --directory, changes only what differs, and needs
         no valid token if there is nothing to do. The last line is "Nothing was changed.", or begins with "Changed: ".
@@ -41,6 +42,7 @@ internal sealed class SetupArguments
 
     private readonly List<(string Option, string Value)> _options = [];
     private readonly List<string> _words = [];
+    private readonly Dictionary<string, string> _settings = new(StringComparer.OrdinalIgnoreCase);
     private JoinToken? _token;
 
     /// <summary>Throws <see cref="SetupException"/>, whose message never quotes a token.</summary>
@@ -57,7 +59,7 @@ internal sealed class SetupArguments
             }
             else if (parts is [var key, var value] && key.StartsWith(SettingPrefix, StringComparison.OrdinalIgnoreCase))
             {
-                Settings[key[SettingPrefix.Length..]] = value;
+                _settings[key[SettingPrefix.Length..]] = value;
             }
             else if (s_options.Contains(parts[0]) && (parts.Length == 2 || i + 1 < args.Length))
             {
@@ -92,7 +94,10 @@ internal sealed class SetupArguments
     public IEnumerable<string> Hosts => _options.Where(given => given.Option == "--host").Select(given => given.Value);
 
     /// <summary>By their keys below <c>Quicksilver</c>.</summary>
-    public Dictionary<string, string> Settings { get; } = new(StringComparer.OrdinalIgnoreCase);
+    public Dictionary<string, string> Settings => _settings.Where(setting => setting.Value.Length > 0).ToDictionary(_settings.Comparer);
+
+    /// <summary>The keys of the settings to remove.</summary>
+    public IEnumerable<string> Unset => _settings.Keys.Where(key => _settings[key].Length == 0);
 
     /// <summary>Reads its file only once, because that may be a pipe. Also throws <see cref="FormatException"/>.</summary>
     public JoinToken ReadToken()

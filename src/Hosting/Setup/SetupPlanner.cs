@@ -7,24 +7,26 @@ namespace Quicksilver.Hosting;
 /// Decides what a machine should have, and gets a certificate if it needs one. It writes only new keys and a new authority, so a
 /// refusal leaves a working node as it is.
 /// </summary>
-internal sealed class SetupPlanner(SetupArguments arguments, MachineLayout layout, SetupReport report, TimeProvider time)
+/// <param name="trial">Throws if the node would not start. It runs before a token is used or a file is written.</param>
+internal sealed class SetupPlanner(
+    SetupArguments arguments, MachineLayout layout, Func<PlannedNode, Task> trial, SetupReport report, TimeProvider time)
 {
     /// <param name="machine">Null if it has not been set up.</param>
     public Task<WantedMachine> PlanAsync(ObservedMachine? machine)
     {
         if (machine is not null)
         {
-            return new RepeatPlanner(arguments, layout, machine, report, time).PlanAsync();
+            return new RepeatPlanner(arguments, layout, machine, report, time).PlanAsync(trial);
         }
 
-        return arguments.IsInit ? Task.FromResult(PlanFirstMember()) : PlanFirstJoinAsync();
+        return arguments.IsInit ? PlanFirstMemberAsync() : PlanFirstJoinAsync();
     }
 
-    private WantedMachine PlanFirstMember()
+    private async Task<WantedMachine> PlanFirstMemberAsync()
     {
         var name = new PeerName(arguments.Subject, RegionName.Parse(Invitation.HubRegion), NodeId.Parse(arguments.Name ?? "hub-0"));
         var node = new PlannedNode(arguments, layout, Invitation.HubRegion, name.Name.Value);
-        node.RequireFreePorts();
+        await trial(node);
         var setup = new AuthoritySetup(arguments, layout, name, time);
         setup.Make(node.DataDirectory);
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
@@ -49,7 +51,7 @@ internal sealed class SetupPlanner(SetupArguments arguments, MachineLayout layou
         }
 
         var node = new PlannedNode(arguments, layout, token.Region, arguments.Name);
-        node.RequireFreePorts();
+        await trial(node);
         var files = await new TokenAdmission(token, layout, report, time).AskAsync(node, arguments.Name, node.Hosts);
 
         // The machine may still have settings for the name that the hub has chosen.

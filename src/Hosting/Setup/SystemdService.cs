@@ -20,11 +20,13 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_progress = TimeSpan.FromSeconds(10);
 
+    public string Node => node;
+
     public string Unit => $"quicksilver@{node}";
 
     public string SettingsFile => SystemdHost.SettingsOf(node);
 
-    private static string[] SettingsFiles =>
+    public static string[] SettingsFiles =>
         Directory.Exists(SystemdHost.SettingsDirectory) ? Directory.GetFiles(SystemdHost.SettingsDirectory, "*.env") : [];
 
     /// <summary>The services of this machine that run, or that its next boot would start.</summary>
@@ -44,38 +46,25 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         return found;
     }
 
-    /// <summary>Before anything is changed.</summary>
-    /// <param name="isNew">True if this machine has not joined before.</param>
-    /// <param name="installed">The program that the service will run; null for that of this process.</param>
-    public static void Check(bool isNew, string? installed)
+    /// <summary>For a machine that has not joined before.</summary>
+    public static void RequireNoneByHand()
     {
-        if (installed is not null && SystemdHost.IsHiddenFromService(installed))
-        {
-            throw new SetupException($"A service cannot run {installed}. Run 'chmod a+x /opt' and 'chmod -R a+rX /opt/quicksilver'.");
-        }
-
-        if (installed is null && (SystemdHost.IsHiddenFromService(AppContext.BaseDirectory.TrimEnd('/'))
-            || SystemdHost.IsHiddenFromService(Environment.ProcessPath!)))
-        {
-            throw new SetupException($"A service cannot run the program in {AppContext.BaseDirectory}. "
-                + "Move that folder to /opt/quicksilver, and run 'chmod -R a+rX /opt/quicksilver'.");
-        }
-
-        if (isNew && Array.Find(SettingsFiles, file => !File.ReadLines(file).Contains(Heading)) is { } other)
+        if (Array.Find(SettingsFiles, file => !File.ReadLines(file).Contains(Heading)) is { } other)
         {
             throw new SetupException($"This machine has a node that was set up by hand. Stop it, and move {other} away first.");
         }
     }
 
     public static string FormatSettings(IReadOnlyDictionary<string, string> settings) =>
-        settings.Aggregate(Heading, SettingsText.SetVariable)
+        settings.Aggregate(Heading, (text, setting) => SettingsText.SetVariable(text, new(setting.Key, setting.Value)))
         + (Environment.GetEnvironmentVariable("DOTNET_ROOT") is { Length: > 0 } runtime ? $"DOTNET_ROOT='{runtime}'\n" : "");
 
     public static IEnumerable<KeyValuePair<string, string?>> ReadSettings(string path) => ParseSettings(File.ReadLines(path));
 
     /// <summary>As for systemd, the last line with a name counts.</summary>
     public static IEnumerable<KeyValuePair<string, string?>> ParseSettings(IEnumerable<string> lines) =>
-        lines.Reverse().Select(line => line.Split('=', 2, StringSplitOptions.TrimEntries)).Where(parts => parts.Length == 2)
+        lines.Reverse().Select(line => line.Split('=', 2, StringSplitOptions.TrimEntries))
+            .Where(parts => parts is [[not ('#' or ';'), ..], _])
             .DistinctBy(parts => parts[0], StringComparer.OrdinalIgnoreCase)
             .Select(parts => KeyValuePair.Create(parts[0].Replace("__", ":", StringComparison.Ordinal), (string?)parts[1].Trim('\'', '"')));
 
@@ -117,14 +106,16 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
             {
                 throw new SetupException(
                     $"{Unit} {(hasStopped ? "has stopped" : "keeps failing")}. Mend the cause, and run 'systemctl restart {Unit}'. "
-                    + $"Its log ends with:\n{await ReadLogAsync(8)}", ExitCode.Error);
+                    + $"Its log ends with:\n{await ReadLogAsync(Unit, 8)}", ExitCode.Error);
             }
 
             if (time.GetElapsedTime(told) >= s_progress)
             {
                 // A node that waits for its name, its address or its clock has no open port, and says so only in its log.
                 told = time.GetTimestamp();
-                var why = reason.Length > 0 ? reason : $"it does not answer at {http} yet. Its log ends with:\n{await ReadLogAsync(2)}";
+                var why = reason.Length > 0
+                    ? reason
+                    : $"it does not answer at {http} yet. Its log ends with:\n{await ReadLogAsync(Unit, 2)}";
                 await output.WriteLineAsync($"Waiting for {node}, which goes on if you press Ctrl-C: {why}");
             }
 
@@ -134,8 +125,8 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         await output.WriteLineAsync($"{node} is ready.");
     }
 
-    private async Task<string> ReadLogAsync(int lines) =>
-        (await RunAsync("journalctl", "--unit", Unit, "--lines", $"{lines}", "--output", "cat", "--no-pager")).Text;
+    public static async Task<string> ReadLogAsync(string unit, int lines) =>
+        (await RunAsync("journalctl", "--unit", unit, "--lines", $"{lines}", "--output", "cat", "--no-pager")).Text;
 
     /// <summary>Null if the node is ready, and empty if it does not answer.</summary>
     private static async Task<string?> FindNotReadyAsync(HttpClient client, string scheme, string http)

@@ -20,6 +20,9 @@ internal sealed record WantedMachine(PeerName Name, PlannedNode Node)
     /// <summary>True if the node must restart even if its settings stay.</summary>
     public bool NeedsRestart { get; init; }
 
+    /// <summary>The gateways of a hub that has approved this machine at another Raft endpoint; otherwise null.</summary>
+    public IReadOnlyList<string>? ApprovingGateways { get; init; }
+
     /// <summary>Printed at the end.</summary>
     public string? NextSteps { get; init; }
 

@@ -35,6 +35,9 @@ internal sealed record HubStanding(KnownHub Hub)
     /// <summary>True if the caller is a member, or may become one.</summary>
     public bool IsApproved { get; init; }
 
+    /// <summary>The Raft endpoint from which the caller may become a member; null if it is one, or may not.</summary>
+    public string? ApprovedAt { get; init; }
+
     /// <summary>Null if this hub was never restored.</summary>
     public DateTimeOffset? RestoredAt { get; init; }
 

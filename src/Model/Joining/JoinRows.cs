@@ -48,6 +48,7 @@ internal static class JoinRows
 [JsonSerializable(typeof(Invitation))]
 [JsonSerializable(typeof(Machine))]
 [JsonSerializable(typeof(KnownHub))]
+[JsonSerializable(typeof(LocalNode))]
 [JsonSerializable(typeof(AdmissionRequest))]
 [JsonSerializable(typeof(MachineFiles))]
 [JsonSerializable(typeof(HubStanding))]

@@ -19,6 +19,11 @@ public sealed class ServiceFilesTests
     }
 
     [Fact]
+    public void The_unit_of_the_last_release_is_updated() => Assert.Equal(
+        UnitFile.Make("/srv/node"),
+        UnitFile.Update(File.ReadAllText(Repository.PathOf("tests/Hosting.Tests/Setup/unit-0.7.service")), "/srv/node"));
+
+    [Fact]
     public void An_edited_or_masked_unit_is_kept() => Assert.All(
         [s_released.Replace("RestartSec=2s", "RestartSec=9s", StringComparison.Ordinal), $"{s_released}# Ours.\n", ""],
         unit => Assert.Equal(unit, UnitFile.Update(unit, "/srv/link")));
@@ -30,5 +35,8 @@ public sealed class ServiceFilesTests
         Assert.Equal(
             $"{Kept}QUICKSILVER__PORTS__HTTP='4'\n", SettingsText.SetVariable($"{Kept}QUICKSILVER__PORTS__HTTP=3", new("Ports:Http", "4")));
         Assert.Equal($"{Kept}Quicksilver__Ports__Silo='5'\n", SettingsText.SetVariable(Kept, new("Ports:Silo", "5")));
+        Assert.Equal(
+            "#Quicksilver__Ports__Http=1\nOTHER=x\n",
+            SettingsText.SetVariable($"{Kept}QUICKSILVER__PORTS__HTTP=3", new("Ports:Http", null)));
     }
 }

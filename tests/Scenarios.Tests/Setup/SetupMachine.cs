@@ -106,6 +106,33 @@ internal sealed class SetupMachine(string address) : IAsyncDisposable
         _node = await NodeHost.StartAsync(Settings, TimeProvider.System, logging => logging.AddProvider(_log), limit.Token);
     }
 
+    /// <summary>Runs a node that does not get ready, until it has logged a text.</summary>
+    public async Task RunUntilAsync(string text)
+    {
+        using var stop = new CancellationTokenSource();
+        var starting = NodeHost.StartAsync(Settings, TimeProvider.System, logging => logging.AddProvider(_log), stop.Token);
+        await Eventually.TrueAsync(
+            () => _log.Lines.Any(line => line.Contains(text, StringComparison.Ordinal)), text, Stop,
+            found: () => _log.Lines.LastOrDefault());
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
+    }
+
+    /// <summary>Makes this machine a copy of a stopped one.</summary>
+    public void CopyFrom(SetupMachine original)
+    {
+        foreach (var file in Directory.GetFiles(original._directory.Path, "*", SearchOption.AllDirectories))
+        {
+            var copy = new FileInfo(PathOf(Path.GetRelativePath(original._directory.Path, file)));
+            copy.Directory!.Create();
+            File.Copy(file, copy.FullName);
+        }
+
+        var settings = PathOf("settings.json");
+        File.WriteAllText(
+            settings, File.ReadAllText(settings).Replace(original._directory.Path, _directory.Path, StringComparison.Ordinal));
+    }
+
     public async Task StopAsync()
     {
         await (_node?.DisposeAsync() ?? ValueTask.CompletedTask);

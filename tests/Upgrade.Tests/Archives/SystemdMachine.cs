@@ -31,12 +31,40 @@ internal sealed class SystemdMachine(TempDirectory folder, ChildProcess containe
         return network;
     }
 
-    public static SystemdMachine Boot(ChildProcess network)
+    public static SystemdMachine Boot(ChildProcess network) => Boot(network.Id);
+
+    /// <summary>Boots a machine whose user has the programs of the tests as an unpacked archive, in <c>archive</c>.</summary>
+    /// <param name="network">A process whose network the machine shares.</param>
+    public static async Task<SystemdMachine> BootWithProgramsAsync(int network, string node)
+    {
+        const string Unpack = """
+            cp -rL "$(dirname "$1")" "$0"; cp -rL "$(dirname "$2")" "$0/cli"; cd "$0"; cp Quicksilver.Orleans.Silo quicksilver
+            sums=$(find . -type f -printf '%P\0' | xargs -0 sha256sum); echo "$sums" >archive.sha256
+            """;
+        Needs.Program("systemd-nspawn", "systemd-container");
+        var machine = Boot(network);
+        try
+        {
+            await machine.WaitForBootAsync();
+            await machine.RunAsync("sudo umask 022; mkdir -p /etc/dotnet; echo /srv/dotnet >/etc/dotnet/install_location");
+            await using var copy = ChildProcess.StartFile(
+                "bash", ["-ec", Unpack, machine.PathOf("/home/user/archive"), node, HostPrograms.Qs]);
+            Assert.True(await copy.WaitAsync(Stop) == 0, copy.Errors);
+            return machine;
+        }
+        catch
+        {
+            await machine.DisposeAsync();
+            throw;
+        }
+    }
+
+    private static SystemdMachine Boot(int network)
     {
         var folder = new TempDirectory();
         var dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
         return new(folder, ChildProcess.StartFile(
-            Repository.PathOf("tests/Upgrade.Tests/Archives/boot.sh"), [folder.Path, $"/proc/{network.Id}/ns/net", dotnet]));
+            Repository.PathOf("tests/Upgrade.Tests/Archives/boot.sh"), [folder.Path, $"/proc/{network}/ns/net", dotnet]));
     }
 
     public Task WaitForBootAsync() => Eventually.TrueAsync(
@@ -61,6 +89,13 @@ internal sealed class SystemdMachine(TempDirectory folder, ChildProcess containe
         var result = await TryAsync(command);
         TestContext.Current.TestOutputHelper!.WriteLine($"$ {command}\n{result.Output}{result.Errors}");
         return result.Success().Trim();
+    }
+
+    /// <summary>Repeats a command until it succeeds.</summary>
+    public async Task SeeAsync(string command)
+    {
+        QsResult? last = null;
+        await Eventually.TrueAsync(async () => (last = await TryAsync(command)).Code == 0, command, Stop, found: () => last);
     }
 
     public async Task<QsResult> TryAsync(string command)

@@ -18,6 +18,7 @@ internal sealed class Procedures(Site site, Application application, Programs to
     [
         JoinAsync, RepeatAsync, MoveReplicaAsync, MoveMemberAsync, PointNameElsewhereAsync, ReplaceReplicaAsync, ReplaceMemberAsync,
         LoseMemberAsync, LoseDiskAsync, RetireAsync, RevokeAsync, ExpireAsync, UpgradeAsync, LosePowerAsync, RestoreAsync,
+        .. new Mistakes(site, application, today).All,
     ];
 
     /// <summary>Every event once. Configuration management and upgrades come more often, because they visit one machine each.</summary>

@@ -1,0 +1,43 @@
+using System.Net;
+using System.Net.Sockets;
+using Quicksilver.Core;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Tells a machine that has moved from a copy of one that still runs: the original answers with the same key, where the certificate
+/// says that the node is.
+/// </summary>
+internal sealed class CloneCheck(ObservedMachine machine, TimeProvider time)
+{
+    /// <summary>The host of the original; null if none answers.</summary>
+    public async Task<string?> FindOriginalAsync(PlannedNode node, CertificateHosts hosts)
+    {
+        // Behind NAT, a clone can keep the address of its original.
+        List<string> places = [.. hosts.Dropped, .. node.IsTranslated ? new[] { node.Address } : []];
+        if (places is [])
+        {
+            return null;
+        }
+
+        var (probe, port) = (new HubProbe(machine, own: null, time), node.SavedHttpPort);
+        var hasKey = await Task.WhenAll(places.Select(host => probe.HasOwnKeyAsync($"{HubFile.InBrackets(host)}:{port}")));
+        var answering = places.Where((_, i) => hasKey[i]).ToList();
+        return answering is [_, ..] && DataDirectory.IsHeld(node.Saved?.DataDirectory ?? node.DataDirectory)
+            ? answering.Find(host => host != node.Address && !IsOfThisMachine(host))
+            : answering.FirstOrDefault();
+    }
+
+    private static bool IsOfThisMachine(string host)
+    {
+        try
+        {
+            return Dns.GetHostAddresses(host).Any(PortCheck.HasAddress);
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}
