@@ -39,7 +39,7 @@ internal sealed record Identity(string? Certificate, string? Credentials)
             : Environment.IsPrivilegedProcess ? "Repeat init or join, which gives this home directory the administrator's certificate"
             : "Repeat this command with sudo";
         throw new LoginException(
-            $"This machine runs {node.Name} of a secured cluster, and {Environment.UserName} has no certificate or sign-in here. "
+            $"This machine runs {node.Name} of a secured cluster, and the user {Environment.UserName} has no certificate or sign-in. "
             + $"{asAdministrator}, add --credentials, or run 'qs login'. For another cluster, add --gateway.", ExitCodes.Usage);
     }
 

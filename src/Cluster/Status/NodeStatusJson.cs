@@ -64,7 +64,9 @@ internal static class NodeStatusJson
         json.WriteString("history", node.Position.History.ToString());
         json.WriteString("chain", node.Chain.ToString());
         json.WriteNumber("fullCopies", node.FullCopies);
-        json.WriteString("version", node.Version);
+        var build = node.Version.Split('+', 2);
+        json.WriteString("version", build[0]);
+        json.WriteString("commit", build.ElementAtOrDefault(1));
         if (node is { Role: NodeRole.Hub, FeatureLevel: > 0 })
         {
             json.WriteNumber("featureLevel", node.FeatureLevel);

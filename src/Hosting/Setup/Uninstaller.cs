@@ -123,7 +123,7 @@ internal sealed class Uninstaller(TextWriter output, TimeProvider time)
         if (!isHub || _layout.FindHub()?.Members.Count != 1)
         {
             output.WriteLine($"If the cluster still expects {node} and it will not return, "
-                + $"run 'qs {(isHub ? "hub remove" : "node retire")} {node}' on another machine of the hub.");
+                + $"run 'qs {(isHub ? "hub remove" : "node retire")} {node}' on {(isHub ? "another" : "a")} hub machine.");
         }
     }
 
