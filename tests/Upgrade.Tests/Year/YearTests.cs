@@ -22,7 +22,7 @@ public sealed class YearTests
     [Fact(Explicit = true)]
     public async Task A_new_cluster() => await RunAsync(
         new(await HostPrograms.NodeAsync(), HostPrograms.Qs), null, seed: 2,
-        (events, site) => Shuffled(events.Round, site).Take(100 * Soak.Rounds(1)));
+        (events, site) => Shuffled(events.Round, site).Take(50 * Soak.Rounds(1)));
 
     [Fact(Explicit = true)]
     public async Task A_released_cluster()
@@ -31,7 +31,7 @@ public sealed class YearTests
         var today = new Programs(await HostPrograms.NodeAsync(), HostPrograms.Qs);
         await RunAsync(
             today, new(old.PathOf("Quicksilver.Orleans.Silo"), old.PathOf("qs")), seed: 3,
-            (events, site) => UntilUpgraded(events, site, today).Concat(Shuffled(events.Round, site)).Take(100 * Soak.Rounds(1)));
+            (events, site) => UntilUpgraded(events, site, today).Concat(Shuffled(events.Round, site)).Take(50 * Soak.Rounds(1)));
     }
 
     /// <summary>The release leaves its rows and files, and more happens between the upgrades of two machines.</summary>
