@@ -173,7 +173,9 @@ public sealed class ThreeHubTests
         var code = await import.WaitAsync(Stop);
         Assert.True(code == 0, $"exit {code}: {import.Output} {import.Errors}");
         using var report = JsonDocument.Parse(import.Output);
-        var counts = report.RootElement.EnumerateObject().Select(field => (field.Name, Count: field.Value.GetInt32()));
+        var counts = report.RootElement.EnumerateObject()
+            .Where(field => field.Value.ValueKind == JsonValueKind.Number && field.Name != "revision")
+            .Select(field => (field.Name, Count: field.Value.GetInt32()));
         Assert.Equal([("imported", records), ("added", records)], counts.Where(field => field.Count != 0));
     }
 
