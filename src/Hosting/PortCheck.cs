@@ -60,6 +60,19 @@ internal static partial class PortCheck
         }
     }
 
+    /// <param name="host">An IP address, or a name.</param>
+    public static bool HasAddress(string host)
+    {
+        try
+        {
+            return Array.Exists(Dns.GetHostAddresses(host), HasAddress);
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
     public static bool HasAddress(IPAddress address)
     {
         try

@@ -235,7 +235,7 @@ internal static class SettingsReader
     private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private static IPAddress? BindAddress(IConfigurationSection section) =>
-        section.Text(KnownSettings.BindAddress) is not { } text ? null
+        (section.Text(KnownSettings.BindAddress) ?? (section.Read(KnownSettings.BehindNat) ? "*" : null)) is not { } text ? null
         : ListenAddress.Parse(text) is not { } address ? throw new ConfigurationException(
             KnownSettings.BindAddress.Name, text, "use an IP address of this machine, or * for all its addresses.")
         : IPAddress.IsLoopback(address) || IsProtected(section) ? address

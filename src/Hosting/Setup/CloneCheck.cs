@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Quicksilver.Core;
 using Quicksilver.Storage;
 
@@ -25,19 +23,7 @@ internal sealed class CloneCheck(ObservedMachine machine, TimeProvider time)
         var hasKey = await Task.WhenAll(places.Select(host => probe.HasOwnKeyAsync($"{HubFile.InBrackets(host)}:{port}")));
         var answering = places.Where((_, i) => hasKey[i]).ToList();
         return answering is [_, ..] && DataDirectory.IsHeld(node.Saved?.DataDirectory ?? node.DataDirectory)
-            ? answering.Find(host => host != node.Address && !IsOfThisMachine(host))
+            ? answering.Find(host => host != node.Address && !PortCheck.HasAddress(host))
             : answering.FirstOrDefault();
-    }
-
-    private static bool IsOfThisMachine(string host)
-    {
-        try
-        {
-            return Dns.GetHostAddresses(host).Any(PortCheck.HasAddress);
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
     }
 }

@@ -83,17 +83,19 @@ internal static class MachineSetup
 
         var wanted = await new SetupPlanner(arguments, layout, TryAsync, report, time).PlanAsync(machine);
         var node = wanted.Name.Name.Value;
-        var member = machine?.Members.FirstOrDefault(one => one.Name == node) is { } listed
-            ? new LocalMember(wanted.Name.Name, wanted.Node.IsTranslated ? wanted.Node.LocalGateway : listed.Gateway, layout.Files)
-            : null;
-        var service = layout.IsService ? new ServiceSetup(node, layout, member, report, time) : null;
+        var service = layout.IsService ? new ServiceSetup(node, layout, report, time) : null;
+        var writer = new MachineWriter(layout, report, time);
+        if (service is not null && machine?.Members.FirstOrDefault(one => one.Name == node) is { } listed)
+        {
+            await service.RequireSpareAsync(listed, restarts: writer.NeedsRestart(wanted) || wanted is { Node.IsHub: true, Hub: not null });
+        }
+
         if (service is not null && machine is not null && wanted is { Node.IsHub: true, Hub: not null })
         {
             // A running member would write its own list of members back.
             await service.StopAsync();
         }
 
-        var writer = new MachineWriter(layout, report, time);
         writer.WriteNode(wanted, isNew: machine is null);
         report.Say($"This machine is {node} of cluster {wanted.Name.Cluster}. Its settings are in {layout.SettingsOf(node)}.");
         if (wanted.Node.IsTranslated && arguments.Address is not null)

@@ -9,12 +9,16 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class MachineWriter(MachineLayout layout, SetupReport report, TimeProvider time)
 {
+    /// <summary>Whether a running node would not notice what <see cref="WriteNode"/> changes.</summary>
+    public bool NeedsRestart(WantedMachine wanted) =>
+        wanted.NeedsRestart || wanted.Node.FindNewSettingsText(wanted.Life) is not null || File.Exists(layout.NextKey);
+
     /// <param name="isNew">True if the machine has no certificate yet.</param>
     public void WriteNode(WantedMachine wanted, bool isNew)
     {
         var settings = wanted.Node.FindNewSettingsText(wanted.Life);
         var key = File.Exists(layout.NextKey) ? ServiceUser.ReadAllText(layout.NextKey) : null;
-        if (isNew ? layout.IsService : wanted.NeedsRestart || settings is not null || key is not null)
+        if (isNew ? layout.IsService : NeedsRestart(wanted))
         {
             PrivateFiles.Replace(layout.RestartMark, "", isSecret: false);
         }

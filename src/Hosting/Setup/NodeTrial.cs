@@ -105,7 +105,7 @@ internal static class NodeTrial
         return $"This machine does not have the address {settings.Address}{(settings.Name is { } name ? $" of {name.Host}" : "")}"
             + $"{(own is [] ? "" : $", but {string.Join(", ", own)}")}. Repeat this command with the right --address. "
             + $"If other machines reach this one at {settings.Address} through address translation (NAT), "
-            + $"add {Shell.Word($"--{KnownSettings.BindAddress.Name}=*")}.";
+            + $"add --{KnownSettings.BehindNat.Name}=true.";
     }
 
     /// <summary>The node creates a folder that is missing.</summary>

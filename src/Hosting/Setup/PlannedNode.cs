@@ -40,7 +40,9 @@ internal sealed class PlannedNode
 
         // A machine that starts anew may have the settings of a former node of that name.
         var reset = File.Exists(layout.Files.Certificate) ? [] : Fixed(_name).Where(one => one.Key != KnownSettings.DataDirectory.Key);
-        foreach (var key in _saved.Keys.Where(key => arguments.Unset.Any(unset => IsAtOrBelow(key, unset))))
+        var hasNewAddress = Address != _saved.GetValueOrDefault(KnownSettings.Address.Key)?.Trim('[', ']');
+        var removed = hasNewAddress ? arguments.Unset.Append(KnownSettings.BehindNat.Key) : arguments.Unset;
+        foreach (var key in _saved.Keys.Where(key => removed.Any(unset => IsAtOrBelow(key, unset))))
         {
             _chosen.Remove(key);
         }
@@ -59,7 +61,7 @@ internal sealed class PlannedNode
             && !PortCheck.HasAddress(_settings.Listening))
         {
             // A cloud translates the public address of a machine. A private address that is missing is more likely mistyped.
-            _chosen[KnownSettings.BindAddress.Key] = "*";
+            _chosen[KnownSettings.BehindNat.Key] = "true";
             _settings = Read(_chosen, raftPort);
         }
 

@@ -13,7 +13,13 @@ internal sealed class ServiceFolders(string dataDirectory, string certificates)
     private const string Create =
         """-+/bin/sh -c '[ -e "$$1" ] || { mountpoint -q "$$0" && install -d -m 700 -o quicksilver -g quicksilver "$$1"; }'""";
 
+    /// <summary>The drop-in records the mount point, because nothing else tells a missing disk from a removed folder.</summary>
+    private const string DiskNote = "# The data is on the file system at ";
+
     private readonly string _data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(dataDirectory, "/"));
+
+    /// <summary>True if the data directory is there, and a node has used it.</summary>
+    public bool HasRun => Storage.DataDirectory.WasTaken(_data);
 
     /// <summary>Null if the unit permits both folders already.</summary>
     public string? DropIn
@@ -27,11 +33,11 @@ internal sealed class ServiceFolders(string dataDirectory, string certificates)
 
             // Root creates nothing in a folder where the service could put a link.
             var data = ServiceUser.Resolve(_data).Path;
-            var parent = Path.GetDirectoryName(data) ?? "/";
-            var step = outside.Contains(data) && !ServiceUser.Resolve(parent).IsOfService
-                ? $"ExecStartPre={Create} {UnitFile.Word(MountPointOf(parent))} {UnitFile.Word(data)}\n"
+            var disk = MountPointOf(data);
+            var step = outside.Contains(data) && !ServiceUser.Resolve(Path.GetDirectoryName(data) ?? "/").IsOfService
+                ? $"ExecStartPre={Create} {UnitFile.Word(disk)} {UnitFile.Word(data)}\n"
                 : "";
-            return "# quicksilver init, join and install rewrite this file.\n"
+            return $"# quicksilver init, join and install rewrite this file.\n{DiskNote}{disk}\n"
                 + $"[Unit]\nRequiresMountsFor={string.Join(' ', outside.Select(UnitFile.Word))}\n\n"
                 + $"[Service]\n{step}ReadWritePaths={string.Join(' ', outside.Select(folder => UnitFile.Word($"-{folder}")))}\n";
         }
@@ -54,6 +60,19 @@ internal sealed class ServiceFolders(string dataDirectory, string certificates)
         if (ServiceUser.Resolve(folder).IsOfService)
         {
             ServiceFolder.Give(folder, withContents: true);
+        }
+    }
+
+    /// <summary>Otherwise the node would get an empty folder on the disk of the system, and take its data for lost.</summary>
+    public void RequireMounted(string node)
+    {
+        var file = DropInFileOf(node);
+        var note = (File.Exists(file) ? File.ReadLines(file) : [])
+            .FirstOrDefault(line => line.StartsWith(DiskNote, StringComparison.Ordinal));
+        if (note?[DiskNote.Length..] is { } disk && IsIn(ServiceUser.Resolve(_data).Path, disk) && MountPointOf(disk) != disk && !HasRun)
+        {
+            throw new SetupException($"{node} has its data on the disk at {disk}, which is not mounted. Mount it, and repeat this command. "
+                + $"If that disk is gone for good, choose another --{KnownSettings.DataDirectory.Name}.");
         }
     }
 

@@ -8,8 +8,7 @@ namespace Quicksilver.Hosting;
 /// Makes systemd run a node with its present files, and takes only the steps that are due. Throws
 /// <see cref="SetupException"/>.
 /// </summary>
-/// <param name="member">The node as it was before this command; null unless it was a hub member.</param>
-internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMember? member, SetupReport report, TimeProvider time)
+internal sealed class ServiceSetup(string node, MachineLayout layout, SetupReport report, TimeProvider time)
 {
     /// <summary>The variables that a node reads. systemd sets others, such as the PATH.</summary>
     private static readonly string[] s_prefixes = [$"{Setting.Section}:", $"{LogSettings.SectionName}:", "OTEL_", "DOTNET_"];
@@ -22,7 +21,6 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
     {
         if (await IsActiveAsync())
         {
-            await RequireSpareAsync();
             await SystemdService.RequireAsync("systemctl", "stop", Unit);
         }
     }
@@ -43,11 +41,6 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
             report.AddChange("service enabled");
         }
 
-        if (mustStart && isActive)
-        {
-            await RequireSpareAsync();
-        }
-
         if (mustStart)
         {
             await SystemdService.RunAsync("systemctl", "reset-failed", Unit);
@@ -61,12 +54,23 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMembe
         await _service.WaitUntilReadyAsync(planned.LocalHttp, layout.Files);
     }
 
-    private async Task RequireSpareAsync()
+    /// <summary>Before any file is written, because a running member would load a certificate that lacks its present address.</summary>
+    /// <param name="listed">The member as it was before this command.</param>
+    /// <param name="restarts">True if the changes of this command need a restart.</param>
+    public async Task RequireSpareAsync(KnownMember listed, bool restarts)
     {
-        if (member is not null && await new MajorityCheck(report.Output, time).FindObstacleAsync([member]) is { } obstacle)
+        if (!await IsActiveAsync() || !(restarts || File.Exists(layout.RestartMark) || await HasOtherSettingsAsync()))
+        {
+            return;
+        }
+
+        // Behind NAT, the node listens on all addresses.
+        var gateway = GatewayAddress.Parse(listed.Gateway);
+        var local = PortCheck.HasAddress(gateway.Host) ? listed.Gateway : FormattableString.Invariant($"127.0.0.1:{gateway.Port}");
+        if (await new MajorityCheck(report.Output, time).FindObstacleAsync([new(NodeId.Parse(node), local, layout.Files)]) is { } obstacle)
         {
             throw new SetupException(
-                $"The change is not in effect yet, because {obstacle} Then repeat this command. "
+                $"The node was not changed, because {obstacle} Then repeat this command. "
                 + $"To restart regardless, run 'systemctl stop {Unit}' first.", ExitCode.Error);
         }
     }

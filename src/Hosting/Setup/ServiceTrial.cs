@@ -40,6 +40,7 @@ internal sealed class ServiceTrial(MachineLayout layout, string program)
     {
         var folders = new ServiceFolders(node.DataDirectory, layout.Certificates);
         folders.RequireNoLink();
+        folders.RequireMounted(node.Member.Name);
         var (unit, missing) = ($"quicksilver-trial@{node.Member.Name}.service", folders.FindMissing());
         var file = $"/run/systemd/system/{unit}";
         try

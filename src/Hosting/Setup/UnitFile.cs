@@ -26,7 +26,7 @@ internal static class UnitFile
             return;
         }
 
-        var dropIns = nodes.Where(node => node.Folders is not null)
+        var dropIns = nodes.Where(node => node.Folders is { HasRun: true })
             .Select(node => (Path: ServiceFolders.DropInFileOf(node.Service.Node), Text: node.Folders!.DropIn));
         var written = dropIns.Where(file => File.Exists(file.Path)).Prepend((Path: SystemdHost.UnitFile, Text: Update(present)))
             .Where(file => Write(file.Path, file.Text)).ToList();

@@ -54,6 +54,12 @@ internal static class KnownSettings
     public static readonly AddressSetting BindAddress = new("BindAddress");
 
     /// <summary>
+    /// Says that a network translates <c>Address</c>, which is not on an interface of this machine. <c>BindAddress</c> is then <c>*</c> by
+    /// default. <c>init</c> and <c>join</c> set it for a public address, and remove it when the address changes.
+    /// </summary>
+    public static readonly SwitchSetting BehindNat = new("BehindNat");
+
+    /// <summary>
     /// Where clients and other regions reach the gateway port, if not at <c>Address</c>, for example behind a load balancer.
     /// </summary>
     /// <remarks><c>HOST:PORT</c></remarks>

@@ -20,7 +20,9 @@ public sealed class TranslatedAddressTests
         nsenter -n -t $other ip route add default via 192.168.5.10
         qs() { "$QS" "$@" --timeout 60; }
 
-        ! "$NODE" init prod --address 192.168.5.99 --directory first 2>said; grep 'but 192.168.5.10.*NAT.*BindAddress' said; test ! -e first
+        ! "$NODE" init prod --address 192.168.5.99 --directory first 2>said; grep 'but 192.168.5.10.*NAT.*BehindNat' said; test ! -e first
+        for address in 203.0.113.99 192.168.5.10; do HOME=$PWD/typo "$NODE" init prod --address $address --directory typo; done
+        grep '"BehindNat": null' typo/settings.json
         "$NODE" init prod --address 203.0.113.7 --directory first
         "$NODE" --config first/settings.json >first.log 2>&1 &
         qs keyspace create flags

@@ -40,6 +40,31 @@ public sealed class ServiceSetupTests
         await AssertRemovalAsync(machine);
     }
 
+    [Fact(Explicit = true)]
+    public async Task A_member_that_the_hub_needs_keeps_its_process_and_its_files()
+    {
+        await using var network = await SystemdMachine.StartNetworkAsync();
+        await using var machine = await SystemdMachine.BootWithProgramsAsync(network.Id, HostPrograms.Node);
+        await machine.RunAsync(FromArchive);
+        foreach (var number in Enumerable.Range(1, 2))
+        {
+            await machine.RunAsync($"""
+                sudo qs invite --hub --timeout 60 >/root/token
+                QUICKSILVER_LOGIN=off quicksilver join /root/token --address 10.0.1.{number} --directory /root/{number}
+                systemd-run -u member-{number} /usr/bin/quicksilver --config /root/{number}/settings.json
+                """);
+            await machine.SeeAsync($"sudo journalctl -u member-{number} | grep 'is ready'");
+        }
+
+        await machine.RunAsync("sudo systemctl stop member-2; qs keyspace create flags --timeout 60");
+        foreach (var option in "--address=10.0.0.9 --raft-port=32001 --Quicksilver:Ports:Http=8443".Split(' '))
+        {
+            await AssertRefusedAsync(machine, $"{Init} {option}", "a restart of hub-0 would stop all writes");
+        }
+
+        await AssertRefusedAsync(machine, "sudo quicksilver uninstall", "the removal of hub-0 would stop all writes");
+    }
+
     private static async Task AssertAdviceAndVersionsAsync(SystemdMachine machine)
     {
         Assert.Matches("runs hub-0 of a secured cluster.*with sudo", (await machine.TryAsync("qs status")).Errors);
@@ -111,10 +136,12 @@ public sealed class ServiceSetupTests
         await machine.RunAsync("sudo systemctl stop quicksilver@hub-0; umount /mnt/disk; systemctl start quicksilver@hub-0");
         await machine.SeeAsync($"{Log} -p err | grep '^quicksilver: .*/mnt/disk/hub-0'");
         Assert.DoesNotContain("info: ", await machine.RunAsync($"{Log} -p warning"), StringComparison.Ordinal);
+        await machine.RunAsync("sudo systemctl stop quicksilver@hub-0");
+        await AssertRefusedAsync(machine, Init, "the disk at /mnt/disk, which is not mounted");
         Assert.Equal("", await machine.RunAsync("sudo ls -A /mnt/disk"));
 
         await machine.RunAsync("""
-            sudo systemctl stop quicksilver@hub-0; mount --bind /srv/disk /mnt/disk; mv /mnt/disk/hub-0 /mnt/disk/old
+            sudo mount --bind /srv/disk /mnt/disk; mv /mnt/disk/hub-0 /mnt/disk/old
             systemctl start quicksilver@hub-0; systemctl stop quicksilver@hub-0; test $(stat -c %U /mnt/disk/hub-0) = quicksilver
             rm -r /mnt/disk/hub-0; qs restore /srv/backup /mnt/disk/hub-0 --accept-loss
             """);
