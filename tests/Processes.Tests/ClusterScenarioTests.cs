@@ -61,8 +61,9 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         var found = await hub.Keyspace("import").ScanAsync(new() { PageSize = 5_000, Read = ReadOptions.Linearizable }, Stop).ToListAsync(Stop);
         Assert.Equal(Enumerable.Range(0, records).Select(i => ($"k{i:d6}", $"v{i}")), found.Select(row => (row.Key.ToString(), row.Entry.Text)));
 
-        // One revision for the keyspace and one for each transaction, as without the fault: a batch that is long on its way goes in parts.
-        return 1 + found.Select(row => row.Entry.Revision).Distinct().Count();
+        // One revision for the keyspace, two for the mark of the load, and one for each transaction, as without the fault: a batch that is
+        // long on its way goes in parts.
+        return 3 + found.Select(row => row.Entry.Revision).Distinct().Count();
 
         async Task WriteAsync(IEnumerable<string> lines)
         {

@@ -58,8 +58,8 @@ public sealed class ThreeHubTests
         Assert.Equal(Records, found.Count);
         Assert.All(found, row => Assert.Equal($"v{int.Parse(row.Key.ToString()[1..], System.Globalization.CultureInfo.InvariantCulture)}", row.Entry.Text));
 
-        // One revision for the keyspace and one for each transaction, as without faults.
-        Assert.Equal(new Revision(1 + found.Select(row => row.Entry.Revision).Distinct().Count()), end);
+        // One revision for the keyspace, two for the mark of the load, and one for each transaction, as without faults.
+        Assert.Equal(new Revision(3 + found.Select(row => row.Entry.Revision).Distinct().Count()), end);
     }
 
     [Fact(Explicit = true)]

@@ -137,7 +137,7 @@ public sealed class ExpectedNodesTests(LimitedCluster limited) : IClassFixture<L
                 {
                     var run = await QsAsync(hub, command);
                     var named =
-                        Regex.Matches(said = run.Errors, "(?m)^qs: (?!attention|warning)(\\S+): ").Select(line => line.Groups[1].Value);
+                        Regex.Matches(said = run.Errors, "(?m)^qs: (?!attention|warning|note)(\\S+): ").Select(line => line.Groups[1].Value);
                     Assert.Empty(missing.Except(named));
                     return named.SequenceEqual(missing) && run.ExitCode == (missing is [] ? ExitCodes.Ok : ExitCodes.Unavailable);
                 },

@@ -25,7 +25,8 @@ public sealed class UnroutedRegionTests
             runs => runs[0].Output.AsSpan().Count('\n') == 4 && runs[2].Errors.Contains("'eu' is running")
                 && runs[1].Output.Contains("Not reached: eu, us") && runs[3].Output.Contains("Not reached: eu, us"));
 
-        Assert.Equal((0, ""), (runs[0].ExitCode, runs[0].Errors));
+        Assert.Equal(0, runs[0].ExitCode);
+        Assert.Matches("^qs: note: .* backup.*$", runs[0].Errors);
         Assert.Equal((6, 0), (runs[1].ExitCode, runs[3].ExitCode));
         Assert.Contains("Region eu runs, but cannot be reached from here.", runs[1].Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("retire", runs[1].Errors, StringComparison.Ordinal);
