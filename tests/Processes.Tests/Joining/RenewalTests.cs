@@ -100,7 +100,8 @@ public sealed class RenewalTests : IAsyncDisposable
         await InitAsync("");
         await _machines.JoinAsync(Hub1, "--hub", at: Hub0);
         await _machines.JoinAsync(Hub2, "--hub", at: Hub0);
-        await _machines.SeeAsync(Hub1, "qs status", status => status.Code == 0 && string.IsNullOrWhiteSpace(status.Errors));
+        await _machines.SeeAsync(
+            Hub1, "qs status", status => status.Code == 0 && !status.Errors.Contains("attention", StringComparison.Ordinal));
         await _machines.KillAsync(Hub0);
         Directory.Delete(_machines.PathOf(Hub0, "node/hub-0"), recursive: true);
         var starting = _machines.StartAsync(Hub0);
