@@ -192,7 +192,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
                 connection = new(null, NewFrames(gateway, NewPool(gateway, followsRedirects: false, accepted, limit), isProbe: true));
                 var opened = connection.Frames!.StartAsync();
                 await ((Task)opened).WaitAsync(limit.Longest, _time, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (opened.IsCompleted && await opened.ConfigureAwait(false) is null)
+
+                // Disposing the connection also completes the task.
+                var isAnswered = opened.IsCompleted;
+                if (isAnswered && await opened.ConfigureAwait(false) is null)
                 {
                     connection = connection with { Pool = NewPool(gateway) };
                     return probe = await SendHelloAsync(gateway, UnknownCallsTo(gateway, connection.Pool).Intercept(connection.Frames), limit, ended, stop)
@@ -200,7 +203,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
                 }
 
                 connection.Dispose();
-                if (!opened.IsCompleted)
+                if (!isAnswered)
                 {
                     _silentToFrames[gateway] = true;
                     return new(ProbeResult.Refused, null, "does not respond as the HTTP port of a node (no answer in time)");
