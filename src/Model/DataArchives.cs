@@ -1,3 +1,5 @@
+using Quicksilver.Core;
+
 namespace Quicksilver.Model;
 
 /// <summary>The directories in a data directory that keep data which a node has replaced. Only an operator deletes them.</summary>
@@ -22,6 +24,21 @@ internal static class DataArchives
         .Where(found => found.Name.StartsWith(SetAside, StringComparison.Ordinal) || found.Name.StartsWith(Quarantined, StringComparison.Ordinal))
         .Where(found => found.LinkTarget is null)
         .OrderBy(found => found.Name, StringComparer.Ordinal);
+
+    /// <summary>Whether a node runs on this data directory or archive now.</summary>
+    public static bool IsHeld(string directory)
+    {
+        try
+        {
+            var file = Path.Combine(directory, LockName);
+            ServiceUser.Use(file, () => File.Open(file, FileMode.Open, FileAccess.Read, FileShare.None)).Dispose();
+            return false;
+        }
+        catch (IOException e)
+        {
+            return LocalDisk.IsLocked(e);
+        }
+    }
 
     /// <summary>The size of the files below a directory, without those behind links. Files and directories may come and go meanwhile.</summary>
     public static long BytesOf(DirectoryInfo directory, string pattern = "*")

@@ -125,21 +125,6 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>Whether a node has used this directory before.</summary>
     public static bool WasTaken(string path) => File.Exists(System.IO.Path.Combine(path, LockName));
 
-    /// <summary>Whether a node runs on this directory now.</summary>
-    public static bool IsHeld(string path)
-    {
-        try
-        {
-            var file = System.IO.Path.Combine(path, LockName);
-            ServiceUser.Use(file, () => File.Open(file, FileMode.Open, FileAccess.Read, FileShare.None)).Dispose();
-            return false;
-        }
-        catch (IOException e)
-        {
-            return LocalDisk.IsLocked(e);
-        }
-    }
-
     /// <summary>Creates the directory where needed and takes it. Throws <see cref="StorageException"/> (InUse, Io).</summary>
     public static DataDirectory Take(string path)
     {

@@ -87,17 +87,9 @@ internal static class ArchiveCommands
             }
         }
 
-        var nodeLock = Path.Combine(archive.FullName, DataArchives.LockName);
-        try
+        if (DataArchives.IsHeld(archive.FullName))
         {
-            if (File.Exists(nodeLock))
-            {
-                ServiceUser.Use(nodeLock, () => File.Open(nodeLock, FileMode.Open, FileAccess.Read, FileShare.None)).Dispose();
-            }
-        }
-        catch (IOException e) when (LocalDisk.IsLocked(e))
-        {
-            throw new IOException($"{archive.Name} is the data directory of a running node. Stop that node first.", e);
+            throw new IOException($"{archive.Name} is the data directory of a running node. Stop that node first.");
         }
     }
 

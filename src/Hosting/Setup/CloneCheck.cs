@@ -1,5 +1,5 @@
 using Quicksilver.Core;
-using Quicksilver.Storage;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -22,7 +22,7 @@ internal sealed class CloneCheck(ObservedMachine machine, TimeProvider time)
         var (probe, port) = (new HubProbe(machine, own: null, time), node.SavedHttpPort);
         var hasKey = await Task.WhenAll(places.Select(host => probe.HasOwnKeyAsync($"{HubFile.InBrackets(host)}:{port}")));
         var answering = places.Where((_, i) => hasKey[i]).ToList();
-        return answering is [_, ..] && DataDirectory.IsHeld(node.Saved?.DataDirectory ?? node.DataDirectory)
+        return answering is [_, ..] && DataArchives.IsHeld(node.Saved?.DataDirectory ?? node.DataDirectory)
             ? answering.Find(host => host != node.Address && !PortCheck.HasAddress(host))
             : answering.FirstOrDefault();
     }

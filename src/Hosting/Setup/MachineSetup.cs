@@ -85,12 +85,13 @@ internal static class MachineSetup
         var node = wanted.Name.Name.Value;
         var service = layout.IsService ? new ServiceSetup(node, layout, report, time) : null;
         var writer = new MachineWriter(layout, report, time);
+        var rewritesMembers = wanted is { Node.IsHub: true, Hub: not null };
         if (service is not null && machine?.Members.FirstOrDefault(one => one.Name == node) is { } listed)
         {
-            await service.RequireSpareAsync(listed, restarts: writer.NeedsRestart(wanted) || wanted is { Node.IsHub: true, Hub: not null });
+            await service.RequireSpareAsync(listed, restarts: writer.NeedsRestart(wanted) || rewritesMembers);
         }
 
-        if (service is not null && machine is not null && wanted is { Node.IsHub: true, Hub: not null })
+        if (service is not null && machine is not null && rewritesMembers)
         {
             // A running member would write its own list of members back.
             await service.StopAsync();
