@@ -103,7 +103,7 @@ internal static class StatusCommand
                 WriteReach.ShownLag(node.Lag, node.LagRevisions) is { } lag ? $"{lag.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s" : "?",
                 Duration(node.Uptime),
                 node.FreeBytes is { } free ? $"{free / (1 << 30)} GiB" : "?",
-                node.Version,
+                BuildVersion.Format(node.Version, node.Commit),
                 node.State + (node.Keyspaces is null ? "" : $"; holds {string.Join(", ", node.Keyspaces)}")
                     + (node.Shards is { Owned.Length: > 0 } shards ? $"; {shards.Complete.Length} of {shards.Owned.Length} shards complete" : ""));
         }

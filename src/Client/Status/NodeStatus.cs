@@ -64,7 +64,7 @@ internal sealed record ChildStatus(
 /// <param name="State">What the node is doing, one word or a short sentence: <c>leading</c>, <c>following</c>, <c>pulling</c>, <c>stopped (Diverged): ...</c>.</param>
 /// <param name="Upstreams">Gateways it pulls from; empty for the hub.</param>
 /// <param name="FullCopies">How often this data directory was filled by a full copy since it was made.</param>
-/// <param name="Version">Of the build, with its commit if that is known: <c>0.8.0+7ce1909a</c>.</param>
+/// <param name="Version">Of the build: <c>0.1.0</c>.</param>
 /// <param name="Uptime">Since the node started.</param>
 /// <param name="FreeBytes">Free on the disk of the data directory. Null where the system does not say.</param>
 /// <param name="QueuedCommands">Hub: commands that wait for their Raft entry.</param>
@@ -257,6 +257,10 @@ internal sealed record NodeStatus(
     /// <summary>The age of the newest backup that was taken from this node. Null for none, and from version 0.7.</summary>
     [Id(162)]
     internal TimeSpan? BackupAge { get; init; }
+
+    /// <summary>The commit of the build. It is not part of <see cref="Version"/>, which the API and the <c>qs</c> of 0.7 pass on.</summary>
+    [Id(163)]
+    internal string? Commit { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -64,9 +64,8 @@ internal static class NodeStatusJson
         json.WriteString("history", node.Position.History.ToString());
         json.WriteString("chain", node.Chain.ToString());
         json.WriteNumber("fullCopies", node.FullCopies);
-        var build = node.Version.Split('+', 2);
-        json.WriteString("version", build[0]);
-        json.WriteString("commit", build.ElementAtOrDefault(1));
+        json.WriteString("version", node.Version);
+        json.WriteString("commit", node.Commit);
         if (node is { Role: NodeRole.Hub, FeatureLevel: > 0 })
         {
             json.WriteNumber("featureLevel", node.FeatureLevel);

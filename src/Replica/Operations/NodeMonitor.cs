@@ -39,7 +39,7 @@ internal sealed class NodeMonitor(
             return role.Complete(new(
                 _node.Node, _node.Role, _node.Region, _node.Gateway, progress.Cluster, progress.Position, progress.Chain, RaftRole.None,
                 Term: default, role.KnownLagRevisions, _node.Clock.Age, sentence, [.. _node.CurrentUpstreams], downstreams?.Status ?? [],
-                progress.FullCopies, BuildVersion.Text, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0,
+                progress.FullCopies, BuildVersion.Number, time.GetElapsedTime(_started), FreeBytes, QueuedCommands: 0,
                 _node.Store.Waiters.Inside, Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
             {
                 Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
@@ -54,7 +54,7 @@ internal sealed class NodeMonitor(
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
                 Revocation = Revocations?.OwnAdvice, RevokedNodes = Revocations?.FindOthers(), Setup = Setup,
-                CopyProblems = _copies.Find(), BackupAge = downstreams?.BackupAge,
+                CopyProblems = _copies.Find(), BackupAge = downstreams?.BackupAge, Commit = BuildVersion.Commit,
                 SupportedFeatureLevel = FeatureLevels.Supported, OldDownstreams = downstreams?.FindOld(),
                 RenewalAdvice = CertificateWatch.FindAdvice(Transport, time.GetUtcNow()),
                 CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),

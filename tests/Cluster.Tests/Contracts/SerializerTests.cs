@@ -34,7 +34,7 @@ public sealed class SerializerTests : IDisposable
         ["a:1", "b:2"], [Child, Child with { Gateway = "x" }], 3, "0.1.0", TimeSpan.FromHours(2), 12_345, 6, 7, ["hub-0", "hub-1"], [Node], new(8), ["flags"])
     {
         SupportedFeatureLevel = 2, NotReady = "why", ClockSkew = TimeSpan.FromSeconds(-3),
-        ConfiguredMembers = ["hub-0"], CannotForward = "no answer", TakesPlain = true, BackupAge = TimeSpan.FromHours(5),
+        ConfiguredMembers = ["hub-0"], CannotForward = "no answer", TakesPlain = true, BackupAge = TimeSpan.FromHours(5), Commit = "7ce1909a",
     };
 
     /// <summary>Samples by type. Each field is set in at least one sample of its type.</summary>
