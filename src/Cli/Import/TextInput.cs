@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text;
-using System.Text.Unicode;
 using Quicksilver.Core;
 
 namespace Quicksilver.Cli.Import;
@@ -12,6 +11,9 @@ namespace Quicksilver.Cli.Import;
 internal static class TextInput
 {
     public const string EncodingAdvice = "name its encoding, as in --encoding windows-1252";
+
+    /// <summary>How long a pipe may take to show more of its start, once it has a record to import.</summary>
+    public static readonly TimeSpan PipeWait = TimeSpan.FromMilliseconds(250);
 
     private static readonly (byte[] Mark, string Name, string Tool)[] Packed =
     [
@@ -41,11 +43,12 @@ internal static class TextInput
 
     private static async Task<HeadStream> DecodeAsync(Stream input, Encoding? assumed, CancellationToken cancellation)
     {
-        var head = await LookAsync(input, cancellation);
+        var isPipe = !input.CanSeek;
+        var head = await LookAsync(input, isPipe, cancellation);
         var isGzip = head.Head.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]);
         if (isGzip)
         {
-            head = await LookAsync(new GZipStream(head, CompressionMode.Decompress), cancellation);
+            head = await LookAsync(new GZipStream(head, CompressionMode.Decompress), isPipe, cancellation);
         }
 
         if (IsWorkbook(head.Head))
@@ -63,19 +66,21 @@ internal static class TextInput
 
         var marked = TextFile.MarkedEncodingOf(head.Head);
         head.Skip(marked?.Preamble.Length ?? 0);
-        var encoding = marked ?? (assumed is { IsSingleByte: true } && await IsUtf8Async(head, cancellation) ? null : assumed);
         try
         {
-            head = encoding is null or UTF8Encoding
-                ? head
-                : await LookAsync(Encoding.CreateTranscodingStream(head, encoding, TextFile.StrictUtf8), cancellation);
+            head = (marked ?? assumed) switch
+            {
+                null or UTF8Encoding => head,
+                var other when SingleByteText.Reads(other) => await LookAsync(new SingleByteText(head, other), isPipe, cancellation),
+                var other => await LookAsync(Encoding.CreateTranscodingStream(head, other, TextFile.StrictUtf8), isPipe, cancellation),
+            };
         }
         catch (DecoderFallbackException e)
         {
             throw Undecodable(e);
         }
 
-        head.MayBeCut = !input.CanSeek && !isGzip;
+        head.MayBeCut = isPipe && !isGzip;
         return marked is null && head.Head.Contains((byte)0)
             ? throw new InvalidDataException($"The file is {TextFile.NotText}. Save it as UTF-8 text. Nothing was imported. "
                 + "To import UTF-16 as it is, add --encoding utf-16le or --encoding utf-16be")
@@ -120,26 +125,14 @@ internal static class TextInput
         "The file is truncated, or is not text in the encoding that was named for it. Save it as UTF-8. Nothing was imported. "
         + "A byte-order mark names the encoding, or else --encoding.", cause);
 
-    /// <summary>True if the first megabytes have letters in UTF-8, and nothing else. The source of a nightly file can change its encoding.</summary>
-    private static async Task<bool> IsUtf8Async(HeadStream file, CancellationToken cancellation)
-    {
-        const int MaxBytes = 16 << 20;
-        while (file.Head.Length < MaxBytes && await file.LookAsync(cancellation))
-        {
-        }
-
-        var lines = file.IsWhole ? file.Head : file.Head[..(file.Head.LastIndexOfAnyInRange((byte)0, (byte)127) + 1)];
-        return !Ascii.IsValid(lines) && Utf8.IsValid(lines);
-    }
-
     /// <summary>By the names of the first files in the archives of Excel and LibreOffice.</summary>
     private static bool IsWorkbook(ReadOnlySpan<byte> head) => head.StartsWith("PK\u0003\u0004"u8)
         && (head.IndexOf("[Content_Types].xml"u8) > 0 || head.IndexOf("xl/"u8) > 0 || head.IndexOf("opendocument.spreadsheet"u8) > 0);
 
-    private static async Task<HeadStream> LookAsync(Stream stream, CancellationToken cancellation)
+    private static async Task<HeadStream> LookAsync(Stream stream, bool isPipe, CancellationToken cancellation)
     {
-        var head = new HeadStream(stream);
-        while (head.Head.Length < 4 && await head.LookAsync(cancellation))
+        var head = new HeadStream(stream, isPipe);
+        while (head.Head.Length < 4 && !head.Head.Contains((byte)'\n') && await head.LookAsync(cancellation))
         {
         }
 

@@ -30,13 +30,8 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     /// <summary>The header is the first row that names the column of the keys. Throws <see cref="FormatException"/> if there is none.</summary>
     public static async Task<CsvHeader> FindAsync(HeadStream file, CsvColumns columns, CancellationToken cancellation)
     {
-        var (start, key) = (await LookAsync(file, cancellation), columns.Keys[0]);
-        List<(string Separator, List<TextRow> Rows)> readings = [];
-        foreach (var separator in columns.Separator is { } named ? [named] : s_separators)
-        {
-            readings.Add((separator, await ReadStartAsync(start, file.IsWhole, separator, columns.Quoting, cancellation)));
-        }
-
+        var key = columns.Keys[0];
+        var readings = await ReadStartAsync(file, columns, cancellation);
         if (columns.Header.Length > 0)
         {
             return new(0, columns.Header, ChooseSeparator(readings, columns.Header.Length), IsPadded: false);
@@ -45,12 +40,12 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         // A title may be the same word as the column, and a comment may mention it, so other rows are preferred.
         var found = readings
             .SelectMany(reading => reading.Rows.Select(row => (reading.Separator, reading.Rows, Row: row)))
-            .Where(one => NamesOf(one.Row, key).Contains(key.Trim(), StringComparer.OrdinalIgnoreCase))
+            .Where(one => HasName(one.Row, key))
             .OrderBy(one => one.Row.Width == 1).ThenBy(one => one.Row.IsComment).ThenBy(one => one.Row.Line)
             .FirstOrDefault();
         if (found.Rows is null)
         {
-            throw new FormatException(readings.Exists(reading => reading.Rows is []) && start.Length >= RowLimit.MaxCells
+            throw new FormatException(readings.Exists(reading => reading.Rows is []) && file.Head.Length >= RowLimit.MaxCells
                 ? $"its first row has more than {MaxBytes >> 20} MiB or {RowLimit.MaxCells} cells, which is too much for a header."
                 : DescribeMissing(key, [.. readings.SelectMany(reading => reading.Rows)]));
         }
@@ -99,7 +94,7 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     private static string ChooseSeparator(List<(string Separator, List<TextRow> Rows)> readings, int columns)
     {
         var ranked = readings
-            .Select(one => (one.Separator, Fitting: one.Rows.Count(row => row.Problem is null && row.Width <= columns && row.Cells.Length >= columns)))
+            .Select(one => (one.Separator, Fitting: one.Rows.Count(row => Fits(row, columns))))
             .OrderByDescending(one => one.Fitting).ToList();
         if (columns > 1 && ranked is [var best, var next, ..] && best.Fitting > 0 && best.Fitting == next.Fitting)
         {
@@ -109,24 +104,43 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         return ranked[0].Separator;
     }
 
-    /// <summary>The first bytes of the file.</summary>
-    private static async Task<byte[]> LookAsync(HeadStream file, CancellationToken cancellation)
+    private static bool Fits(TextRow row, int columns) => row.Problem is null && row.Width <= columns && row.Cells.Length >= columns;
+
+    private static bool HasName(TextRow row, string key) => NamesOf(row, key).Contains(key.Trim(), StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The first rows, with each possible separator. A slow pipe is read only until it has a row to import.</summary>
+    private static async Task<List<(string Separator, List<TextRow> Rows)>> ReadStartAsync(
+        HeadStream file, CsvColumns columns, CancellationToken cancellation)
     {
-        for (var (seen, lines) = (0, 0); seen < MinBytes || (seen < MaxBytes && lines < MaxRows); seen = file.Head.Length)
+        while (true)
         {
-            if (!await file.LookAsync(cancellation))
+            var isEnough = await file.LookWhileAsync(IsShort, TextInput.PipeWait, cancellation);
+            var start = file.Head[..(file.IsWhole ? file.Head.Length : Math.Min(file.Head.Length, MaxBytes))].ToArray();
+            List<(string Separator, List<TextRow> Rows)> readings = [];
+            foreach (var separator in columns.Separator is { } named ? [named] : s_separators)
             {
-                break;
+                readings.Add((separator, await ReadRowsAsync(start, file.IsWhole, separator, columns.Quoting, cancellation)));
             }
 
-            lines += Math.Max(file.Head[seen..].Count((byte)'\n'), file.Head[seen..].Count((byte)'\r'));
+            if (isEnough || readings.Exists(reading => HasRow(reading.Rows)))
+            {
+                return readings;
+            }
+
+            await file.LookAsync(cancellation);
         }
 
-        return file.Head[..(file.IsWhole ? file.Head.Length : Math.Min(file.Head.Length, MaxBytes))].ToArray();
+        bool IsShort() => file.Head.Length < MinBytes
+            || (file.Head.Length < MaxBytes && Math.Max(file.Head.Count((byte)'\n'), file.Head.Count((byte)'\r')) < MaxRows);
+
+        bool HasRow(List<TextRow> rows) => columns.Header.Length > 0
+            ? rows.Exists(row => row.Width > 0 && Fits(row, columns.Header.Length))
+            : rows.SkipWhile(row => !HasName(row, columns.Keys[0])).ToList() is [var header, .. var below]
+                && below.Exists(row => row.Width > 0 && !QueryOutput.IsUnderline(row, NamesOf(header, columns.Keys[0])));
     }
 
     /// <summary>The first rows that are whole.</summary>
-    private static async Task<List<TextRow>> ReadStartAsync(
+    private static async Task<List<TextRow>> ReadRowsAsync(
         byte[] start, bool isWhole, string separator, Quoting? quoting, CancellationToken cancellation)
     {
         using var rows = new TextRows(new MemoryStream(start), separator, quoting: quoting);
@@ -144,7 +158,7 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
             return read;
         }
 
-        return isWhole || read is [] ? read : read[..^1];
+        return isWhole || read is [] or [.., { HasLineEnd: true, Problem: null }] ? read : read[..^1];
     }
 
     /// <summary>Some lists write their header as a comment.</summary>

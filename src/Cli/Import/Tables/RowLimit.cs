@@ -4,7 +4,7 @@ namespace Quicksilver.Cli.Import;
 
 /// <summary>
 /// Gives a parser text only while its row is within the limits. A quote that is never closed, or a file without line ends, must
-/// not take the rest of the file into memory. The parser asks for more only if its row is incomplete.
+/// not take the rest of the file into memory. The parser asks for more only if its row is incomplete, or is in its last 64 bytes.
 /// </summary>
 internal sealed class RowLimit(Stream text, byte[] separator) : ForwardStream
 {

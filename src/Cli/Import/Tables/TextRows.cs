@@ -50,12 +50,14 @@ internal sealed class TextRows : IDisposable
     private static readonly Encoding s_marking =
         Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, new DecoderReplacementFallback($"{Invalid}"));
 
-    private readonly CsvReader _reader;
     private readonly RowLimit _limit;
+    private readonly PipeBursts? _bursts;
+    private readonly string _separator;
     private readonly bool _isList;
     private readonly bool _hasQuotes;
     private readonly bool _trims;
     private readonly bool _mayBeCut;
+    private CsvReader _reader;
     private long _nextLine = 1;
 
     /// <summary>Whether there is another row; null unless the reader has moved to it already.</summary>
@@ -67,24 +69,21 @@ internal sealed class TextRows : IDisposable
     {
         (_hasQuotes, _trims) = (separator is not null && quoting is null or Quoting.Csv, trims);
         _mayBeCut = text is HeadStream { MayBeCut: true };
+        _bursts = text is HeadStream { IsPipe: true } pipe ? new(pipe) : null;
 
         // A list has no cells, so their limit applies to its zero bytes.
-        _limit = new(text, Encoding.UTF8.GetBytes(separator ?? "\0"));
-        (_isList, separator) = (separator is null, separator ?? "\t");
-
-        // The reader itself splits only at a tab, or at a printable ASCII character.
-        var isPlain = separator is ['\t' or (>= ' ' and <= '~')];
-        var input = isPlain ? (Stream)_limit : new CsvSeparatorStream(_limit, separator, separator == "\x1F" ? '\x1E' : '\x1F');
-        _reader = CsvReader.Create(input, new()
-        {
-            Separator = isPlain ? separator[0] : null,
-            Mode = _hasQuotes ? CsvMode.Rfc4180 : CsvMode.NoEscape,
-            HasHeader = false,
-            SkipEmptyLines = false,
-            TrimWhitespace = trims,
-            WhitespaceCharacters = " ",
-        });
+        _limit = new(_bursts ?? text, Encoding.UTF8.GetBytes(separator ?? "\0"));
+        (_isList, _separator) = (separator is null, separator ?? "\t");
+        _reader = OpenReader();
     }
+
+    /// <summary>What the reader gets for each separator. It splits only at a tab, or at a printable ASCII character.</summary>
+    private char Splitter => _separator switch
+    {
+        [('\t' or (>= ' ' and <= '~')) and var plain] => plain,
+        "\x1F" => '\x1E',
+        _ => '\x1F',
+    };
 
     /// <summary>Returns null at the end. Throws <see cref="InvalidDataException"/> if a row is too long.</summary>
     public async ValueTask<TextRow?> ReadAsync(CancellationToken cancellation)
@@ -106,7 +105,41 @@ internal sealed class TextRows : IDisposable
 
     public void Dispose() => _reader.Dispose();
 
+    private CsvReader OpenReader()
+    {
+        var isPlain = _separator == $"{Splitter}";
+        return CsvReader.Create(isPlain ? _limit : new CsvSeparatorStream(_limit, _separator, Splitter), new()
+        {
+            Separator = isPlain ? Splitter : null,
+            Mode = _hasQuotes ? CsvMode.Rfc4180 : CsvMode.NoEscape,
+            HasHeader = false,
+            SkipEmptyLines = false,
+            TrimWhitespace = _trims,
+            WhitespaceCharacters = " ",
+        });
+    }
+
     private async ValueTask<bool> MoveAsync(CancellationToken cancellation)
+    {
+        var hasRow = await ParseAsync(cancellation);
+
+        // A row includes the last line end only if a quote is still open.
+        while (_bursts is { IsPaused: true } && (!hasRow || _reader.RawRecord.EndsWith((byte)'\n')))
+        {
+            var open = hasRow ? Encoding.Latin1.GetString(_reader.RawRecord) : "";
+            open = open.Replace($"{Splitter}", Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(_separator)), StringComparison.Ordinal);
+
+            // The empty line keeps the new reader from taking the start of a row for a byte-order mark.
+            _bursts.Resume(Encoding.Latin1.GetBytes($"\n{open}"));
+            await _reader.DisposeAsync();
+            _reader = OpenReader();
+            hasRow = await ParseAsync(cancellation) && await ParseAsync(cancellation);
+        }
+
+        return hasRow;
+    }
+
+    private async ValueTask<bool> ParseAsync(CancellationToken cancellation)
     {
         _limit.StartRow(_nextLine);
         try
