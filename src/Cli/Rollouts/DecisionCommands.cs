@@ -55,7 +55,9 @@ internal static class DecisionCommands
         {
             var name = parsed.GetRequiredValue(keyspace);
             var state = await RolloutCommands.ReadAsync(run, name);
-            var done = state.AwaitsDecision ? null : $"a collapse does not stop this change; follow it with 'qs rollout wait {name}'";
+            var done = state.AwaitsDecision
+                ? null
+                : $"neither a collapse nor the listed exceptions stop this change; follow it with 'qs rollout wait {name}'";
             var decision = new Decision(RolloutDecisions.Accept(state), RolloutDecisions.CommandToAccept(name, state), true, done);
             return await SendAsync(run, name, state, decision, parsed.GetValue(change));
         });
