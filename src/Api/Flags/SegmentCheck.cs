@@ -130,7 +130,8 @@ internal sealed class SegmentCheck
                 var name = Segment.ShortName(segment);
                 var near = FlagNames.Near(name, others.Select(Segment.ShortName)) is [var nearest, ..] ? $"Did you mean '{nearest}'? " : "";
                 report($"'{flag}' targets the segment '{name}', which does not exist in '{keyspace.Name}'. {near}"
-                    + "Define the segment with qs flag segment, or bring it along with qs flag copy.");
+                    + "Define the segment with qs flag segment, or bring it along with qs flag copy. "
+                    + "Until then, a flag that excludes it is off.");
             }
         }
     }

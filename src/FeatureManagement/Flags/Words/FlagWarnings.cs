@@ -158,7 +158,7 @@ internal static class FlagWarnings
             var (start, end) = (FlagTimes.Parse(window["parameters"].Text("Start")), FlagTimes.Parse(window["parameters"].Text("End")));
             if (end <= start || (start ?? end) is null)
             {
-                yield return "Its time window never opens: it needs a Start, an End, or a Start before its End.";
+                yield return "Its time window never opens: it needs a Start, an End, or a Start before its End, as in 2027-01-04T08:00Z.";
             }
 
             foreach (var (_, name) in FlagTimes.FieldsOf(window).Where(field => FlagTimes.LacksOffset(field.Parent.Text(field.Name))))
