@@ -14,9 +14,10 @@ public sealed class OpenPipeTests
     private static readonly Dictionary<string, (ImportFormat Format, CsvColumns Columns, string[] Pieces)> s_inputs = new()
     {
         ["list"] = (ImportFormat.List, new(), ["", "a\n", "# note\nä\r\n", "c\n"]),
-        ["csv"] = (ImportFormat.Csv, new(), ["SET\nSET\n\nkey;value\n", "a;5\" disk\r\n", "ä;\"x\r\n\n\"\"y\n\"\n", "c;\n"]),
+        ["csv"] = (ImportFormat.Csv, new(),
+            ["Key\nof today\n\n# key,note\n# more\nkey;value\n", "a;5\" disk\r\n", "ä;\"x\r\n\n\"\"y\n\"\n", "c;\n"]),
         ["query"] = (ImportFormat.Csv, new(), ["key |value\n----|-----\n", "a   |1    \n", "ä   |2    \n"]),
-        ["columns"] = (ImportFormat.Csv, new() { Header = ["key", "value"] }, ["SET\n", "a\t1\n", "ä\t2\n"]),
+        ["columns"] = (ImportFormat.Csv, new() { Header = ["key", "value"], Separator = "\t" }, ["SET\n", "a\t1\n", "ä\t2\n"]),
         ["separator"] = (ImportFormat.Csv, new() { Separator = "§§" }, ["key§§value\n", "a§§1\n", "ä§§\"§§\n2\"\n", "c§§3\n"]),
         ["records"] = (ImportFormat.Ndjson, new(), ["", "{\"key\":\"a\",\"value\":\"1\"}\n", "{\"key\":\"ä\",\"value\":\"2\"}\n"]),
         ["rows"] = (ImportFormat.Ndjson, new() { IsGiven = true }, ["", "{\"key\":\"a\",\"n\":1}\n", "{\"key\":\"ä\",\"n\":2}\n"]),
@@ -76,6 +77,40 @@ public sealed class OpenPipeTests
             }
         }
     }
+
+    [Theory]
+    [InlineData("", "Key\nof today\n", "\nkey;value\na;1\n")]
+    [InlineData("", "# key,value\n# of today\n", "key;value\na;1\n")]
+    [InlineData("key,value", "# by ops, today\n", "a\t1\n")]
+    [InlineData("key,value", "a\t1,5\n", "b\t2\n")]
+    public async Task A_pipe_whose_start_does_not_show_its_format_waits_and_says_so(string names, string start, string rest)
+    {
+        var (pipe, warned) = (new Pipe(), new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var context = new ImportContext
+        {
+            Columns = new() { Header = names.Split(',', StringSplitOptions.RemoveEmptyEntries) }, Warn = warned.SetResult,
+        };
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(start), Stop);
+        var reading = KeysOfAsync(pipe.Reader.AsStream(), context);
+        Assert.Contains("--columns and --separator", await warned.Task.WaitAsync(TimeSpan.FromSeconds(30), Stop), StringComparison.Ordinal);
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(rest), Stop);
+        await pipe.Writer.CompleteAsync();
+        Assert.Equal(rest[0] == 'b' ? ["a", "b"] : ["a"], await reading);
+    }
+
+    [Fact]
+    public async Task A_comment_does_not_decide_the_separator_unless_all_rows_look_like_comments()
+    {
+        var context = new ImportContext { Columns = new() { Header = ["key", "value"] } };
+        var error = await Assert.ThrowsAsync<FormatException>(
+            () => KeysOfAsync(new MemoryStream([.. "# prices, net\ntea;4,50\nmilk;1,10\n"u8]), context));
+        Assert.Contains("--separator", error.Message, StringComparison.Ordinal);
+        Assert.Equal(["#f00", "#0f0"], await KeysOfAsync(new MemoryStream([.. "#f00;red\n#0f0;green\n"u8]), context));
+    }
+
+    private static async Task<List<string?>> KeysOfAsync(Stream file, ImportContext context) =>
+        await RecordReader.ReadAsync(await TextInput.OpenAsync(file, Stop), ImportFormat.Csv, context, Stop)
+            .Select(read => read.Record?.Key.ToString()).ToListAsync(Stop);
 
     private sealed record Row(long Line, string? Key, string ValueOrProblem);
 }

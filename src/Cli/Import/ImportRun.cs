@@ -65,7 +65,8 @@ internal sealed class ImportRun
         }
 
         using var progress = new ProgressLine(run);
-        var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, plan.ToContext(), run.Cancellation);
+        var context = plan.ToContext() with { Warn = run.Warn };
+        var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, context, run.Cancellation);
         return await new ImportRun(run, keyspace, plan, input, progress).ImportAsync(records, begun);
     }
 

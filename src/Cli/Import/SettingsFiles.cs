@@ -16,6 +16,9 @@ internal sealed record ImportContext(string Into = "", string FileName = "", str
 
     public CsvColumns Columns { get; init; } = new();
 
+    /// <summary>Tells the user at once why the rows of a pipe have to wait.</summary>
+    public Action<string>? Warn { get; init; }
+
     /// <summary>Whether a selected key would be skipped under another name, and so be lost with <c>--delete-missing</c>.</summary>
     public bool Loses(string key, string renamed) =>
         key.StartsWith(Prefix, StringComparison.Ordinal) && !renamed.StartsWith(Prefix, StringComparison.Ordinal);

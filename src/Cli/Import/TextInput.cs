@@ -12,7 +12,7 @@ internal static class TextInput
 {
     public const string EncodingAdvice = "name its encoding, as in --encoding windows-1252";
 
-    /// <summary>How long a pipe may take to show more of its start, once it has a record to import.</summary>
+    /// <summary>How long a pipe may take to show more of its start, before that start is examined.</summary>
     public static readonly TimeSpan PipeWait = TimeSpan.FromMilliseconds(250);
 
     private static readonly (byte[] Mark, string Name, string Tool)[] Packed =

@@ -17,7 +17,7 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         Stream text, ImportContext context, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var head = text as HeadStream ?? new(text);
-        var header = await CsvHeader.FindAsync(head, context.Columns, cancellation);
+        var header = await CsvHeader.FindAsync(head, context, cancellation);
         var file = new CsvFile(header, context);
         using var rows = new TextRows(head, header.Separator, header.IsPadded, context.Columns.Quoting);
         while (await rows.ReadAsync(cancellation) is { } row)

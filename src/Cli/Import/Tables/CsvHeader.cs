@@ -28,10 +28,10 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     private bool[]? Quoted { get; init; }
 
     /// <summary>The header is the first row that names the column of the keys. Throws <see cref="FormatException"/> if there is none.</summary>
-    public static async Task<CsvHeader> FindAsync(HeadStream file, CsvColumns columns, CancellationToken cancellation)
+    public static async Task<CsvHeader> FindAsync(HeadStream file, ImportContext context, CancellationToken cancellation)
     {
-        var key = columns.Keys[0];
-        var readings = await ReadStartAsync(file, columns, cancellation);
+        var (columns, key) = (context.Columns, context.Columns.Keys[0]);
+        var readings = await ReadStartAsync(file, columns, context.Warn, cancellation);
         if (columns.Header.Length > 0)
         {
             return new(0, columns.Header, ChooseSeparator(readings, columns.Header.Length), IsPadded: false);
@@ -93,8 +93,10 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
     /// <summary>The separator that gives most rows the number of columns.</summary>
     private static string ChooseSeparator(List<(string Separator, List<TextRow> Rows)> readings, int columns)
     {
+        // A comment must not decide, but all keys may start with its sign.
+        var hasOthers = readings.Exists(one => one.Rows.Exists(row => Fits(row, columns) && !row.IsComment));
         var ranked = readings
-            .Select(one => (one.Separator, Fitting: one.Rows.Count(row => Fits(row, columns))))
+            .Select(one => (one.Separator, Fitting: one.Rows.Count(row => Fits(row, columns) && !(hasOthers && row.IsComment))))
             .OrderByDescending(one => one.Fitting).ToList();
         if (columns > 1 && ranked is [var best, var next, ..] && best.Fitting > 0 && best.Fitting == next.Fitting)
         {
@@ -108,10 +110,11 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
 
     private static bool HasName(TextRow row, string key) => NamesOf(row, key).Contains(key.Trim(), StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The first rows, with each possible separator. A slow pipe is read only until it has a row to import.</summary>
+    /// <summary>The first rows, with each possible separator. A slow pipe is read until later rows cannot change the header.</summary>
     private static async Task<List<(string Separator, List<TextRow> Rows)>> ReadStartAsync(
-        HeadStream file, CsvColumns columns, CancellationToken cancellation)
+        HeadStream file, CsvColumns columns, Action<string>? warn, CancellationToken cancellation)
     {
+        var (key, isNamed) = (columns.Keys[0], columns.Header.Length > 0);
         while (true)
         {
             var isEnough = await file.LookWhileAsync(IsShort, TextInput.PipeWait, cancellation);
@@ -122,9 +125,17 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
                 readings.Add((separator, await ReadRowsAsync(start, file.IsWhole, separator, columns.Quoting, cancellation)));
             }
 
-            if (isEnough || readings.Exists(reading => HasRow(reading.Rows)))
+            if (isEnough || readings.TrueForAll(reading => reading.Rows.Count > MaxRows)
+                || (isNamed ? columns.Separator is not null : readings.Exists(reading => HasClearHeader(reading.Rows))))
             {
                 return readings;
+            }
+
+            if (readings.Exists(reading => reading.Rows.SkipWhile(row => !isNamed && !HasName(row, key)).Skip(isNamed ? 0 : 1).Any()))
+            {
+                warn?.Invoke($"no row is written until the pipe has more than {MaxRows} rows or ends, because its format is not clear yet. "
+                    + "To avoid the wait, name both --columns and --separator");
+                warn = null;
             }
 
             await file.LookAsync(cancellation);
@@ -133,10 +144,10 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         bool IsShort() => file.Head.Length < MinBytes
             || (file.Head.Length < MaxBytes && Math.Max(file.Head.Count((byte)'\n'), file.Head.Count((byte)'\r')) < MaxRows);
 
-        bool HasRow(List<TextRow> rows) => columns.Header.Length > 0
-            ? rows.Exists(row => row.Width > 0 && Fits(row, columns.Header.Length))
-            : rows.SkipWhile(row => !HasName(row, columns.Keys[0])).ToList() is [var header, .. var below]
-                && below.Exists(row => row.Width > 0 && !QueryOutput.IsUnderline(row, NamesOf(header, columns.Keys[0])));
+        // An underline changes how the header is read, so the row below it must have arrived too.
+        bool HasClearHeader(List<TextRow> rows) =>
+            rows.SkipWhile(row => row.Width < 2 || row.IsComment || !HasName(row, key)).ToList() is [var header, .. var below]
+            && below.Exists(row => row.Width > 0 && !QueryOutput.IsUnderline(row, NamesOf(header, key)));
     }
 
     /// <summary>The first rows that are whole.</summary>
