@@ -6,6 +6,7 @@ namespace Quicksilver.Cli.Import;
 /// <param name="isPipe">True if the writer of the stream may pause for any time.</param>
 internal sealed class HeadStream(Stream rest, bool isPipe = false) : ForwardStream
 {
+    /// <summary>The most that a parser gets at once. The limits of a row are checked after each piece.</summary>
     public const int PieceBytes = 64 * 1024;
 
     private byte[] _head = new byte[4096];

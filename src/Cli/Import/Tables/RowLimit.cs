@@ -15,9 +15,6 @@ internal sealed class RowLimit(Stream text, byte[] separator) : ForwardStream
 
     public const string ZeroByte = "it has a zero byte, so the file may be corrupted, or its download may have been cut";
 
-    /// <summary>The limits are checked after each piece.</summary>
-    private const int PieceBytes = 64 * 1024;
-
     private long _line;
     private int _bytes;
     private int _separators;
@@ -46,7 +43,7 @@ internal sealed class RowLimit(Stream text, byte[] separator) : ForwardStream
     {
         // Within quotes, a separator starts no cell.
         Check(_bytes, _rowMayHaveQuote ? 0 : _separators);
-        var read = await text.ReadAsync(buffer[..Math.Min(buffer.Length, PieceBytes)], cancellationToken);
+        var read = await text.ReadAsync(buffer[..Math.Min(buffer.Length, HeadStream.PieceBytes)], cancellationToken);
         if (read == 0)
         {
             EndsWithinLine = _last is not ((byte)'\r' or (byte)'\n');
